@@ -62,7 +62,7 @@ function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: GivenOptions
   ];
 }
 
-/** A primary whose disk is full is not ready, and serves whoever comes to delete keys. */
+/** A primary of an older version is not ready when its disk is full, and serves whoever comes to delete keys. */
 async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const hidden: string[] = [];
   const pods = await podsOf(kube, kube.namespace, cluster, hidden);

@@ -183,7 +183,7 @@ export class Node implements NodeFacts {
   }
 
   get ready(): boolean {
-    return this.#readiness().ready;
+    return this.#readiness().ready && this.disk.healthy;
   }
 
   get everFormed(): boolean {
@@ -423,6 +423,11 @@ export class Node implements NodeFacts {
     }
   }
 
+  /**
+   * Kubernetes takes this for two things: whom Services lead clients to, and who counts for a disruption budget. A
+   * voter with a full disk must not count, or a drain would take one that the majority needs. A primary is ready all
+   * the same, for clients that read and delete keys. That costs no write: while it has no room, its shard takes none.
+   */
   #readiness(): { ready: boolean; reason: string } {
     const { member } = this;
     if (this.#stopping) return { ready: false, reason: 'stopping' };
@@ -430,7 +435,9 @@ export class Node implements NodeFacts {
     if (!member.raft.membership.voters.includes(this.memberId)) {
       return { ready: false, reason: 'not a voter' };
     }
-    if (!this.#storage.space.healthy) return { ready: false, reason: 'the disk is full' };
+    if (!this.disk.healthy && member.state !== 'primary') {
+      return { ready: false, reason: 'the disk is full' };
+    }
     if (!member.caughtUpOnce) return { ready: false, reason: 'catching up' };
     return { ready: true, reason: '' };
   }

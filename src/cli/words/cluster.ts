@@ -134,7 +134,9 @@ export function pictureOf(seen: Seen): ClusterPicture {
     problems,
     underWay: underWay(object, conditions),
     advice: [
-      ...ADVICE.flatMap((type) => conditions.filter((one) => isBroken(one, type))),
+      ...ADVICE.flatMap((type) =>
+        conditions.filter((one) => isBroken(one, type) && !isDiskFull(one)),
+      ),
       ...conditions.filter(({ type, status: holds }) => type === 'CPULimited' && holds === 'True'),
     ].map(findingOf),
     shards,
@@ -147,6 +149,10 @@ function isBroken(condition: ConditionValue, type: string): boolean {
   return condition.type === type && condition.status === 'False';
 }
 
+function isDiskFull({ reason }: ConditionValue): boolean {
+  return reason === 'DiskFull';
+}
+
 function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   const found = PROBLEMS.flatMap((type) =>
     conditions.filter(
@@ -155,6 +161,7 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
         (one.type === type && (type === 'Ready' || type === 'QuorumHealthy') && isDoubtful(one)),
     ),
   );
+  found.push(...conditions.filter(isDiskFull));
   const stalled = conditions.filter(({ type, status }) => type === 'Stalled' && status === 'True');
   // several conditions may say the same of one cause
   const reasons = new Set<string>();
@@ -256,7 +263,7 @@ function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPictu
         lagEntries: lag[member.name] ?? null,
         memoryBytes: isData && found !== undefined ? found.memoryBytes : null,
         maxmemoryBytes: isData && limit > 0 ? limit : null,
-        // a member without room is not ready, and its pod does not say why
+        // the pod of a member without room does not say so
         trouble: missing ? 'it has no pod' : found?.diskIsFull ? DISK_FULL : (pod?.trouble ?? ''),
       };
     }),

@@ -30,6 +30,7 @@ export interface MemberStatus {
     readonly totalBytes: number;
   };
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
+  /** It votes, has caught up and has room. Stricter than `/readyz`, which a primary passes with a full disk. */
   readonly ready: boolean;
   readonly term: number;
   /** memberId of the known leader, or ''. */

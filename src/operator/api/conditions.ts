@@ -193,6 +193,12 @@ export const CLUSTER_CONDITIONS = {
     meaning: 'The volumes hold two images of the memory and the log.',
     reasons: {
       Fits: 'The volumes are large enough.',
+      DiskFull: [
+        'A member has no room for more of the log. When the primary or a majority has none, writes are refused; reads ' +
+          'and deletes go on.',
+        'Raise `storage.size` (and `transactionLog.storage.size`, where it is set), or delete keys. Restart no member ' +
+          'before it has room.',
+      ],
       TooSmall: [
         'The volumes are too small for the memory; `maxmemory` has been lowered to what they hold.',
         'Raise `storage.size` (and `transactionLog.storage.size`, where it is set) to what the message names. If that was ' +

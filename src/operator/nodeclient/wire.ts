@@ -29,6 +29,7 @@ export interface MemberStatus {
   readonly record?: BootstrapRecord | null;
   readonly disk: DiskStatus;
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
+  /** It votes, has caught up and has room. Stricter than `/readyz`, which a primary passes with a full disk. */
   readonly ready: boolean;
   readonly term: number;
   /** memberId; empty when unknown. */

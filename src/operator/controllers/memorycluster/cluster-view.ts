@@ -216,3 +216,8 @@ export function claimOf(
 export function isHealthy(facts: MemberFacts | undefined): boolean {
   return facts?.pod?.ready === true && !facts.pod.deleting && facts.status?.ready === true;
 }
+
+/** It answers, and has no room for more of the log. */
+export function hasFullDisk(facts: MemberFacts | undefined): boolean {
+  return facts?.status?.disk.healthy === false;
+}

@@ -9,6 +9,7 @@ import { judgeSpread } from '#operator/topology/zones.ts';
 import type { SpreadJudgement } from '#operator/topology/zones.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 
+import { hasFullDisk } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { clusterIdOf, REMOVE_CLAIMS } from './adoption.ts';
 import { replacing } from './membership.ts';
@@ -239,6 +240,11 @@ function zones({ view, spread }: Findings): ClusterIntent {
 
 function storage({ view }: Findings): ClusterIntent {
   const type = 'StorageFits';
+  const full = view.members.filter(({ name }) => hasFullDisk(view.observed.members.get(name)));
+  if (full.length > 0) {
+    const message = `the disk is full at ${andMore(full.map(({ name }) => name))}`;
+    return { type, status: 'False', reason: 'DiskFull', message };
+  }
   if (view.memory.storageFits) {
     return { type, status: 'True', reason: 'Fits', message: 'the volumes are large enough' };
   }

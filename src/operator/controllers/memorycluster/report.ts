@@ -15,7 +15,7 @@ import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
-import { isHealthy } from './cluster-view.ts';
+import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import { lastCommands } from './commands.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isBootstrapped, judgeAll, ready, unreadable } from './conditions.ts';
@@ -222,6 +222,8 @@ function memberState(
 ): MemberStatus['state'] {
   const facts = view.observed.members.get(member.name);
   if (isHealthy(facts)) return 'available';
+  // It runs on: its shard is degraded, and `StorageFits` says why.
+  if (hasFullDisk(facts) && before?.voter === true) return 'available';
   const answers = (facts?.status ?? null) !== null;
   if (answers || before === undefined || before.state === 'creating') return 'creating';
   return 'unreachable';
@@ -251,7 +253,8 @@ function lastFailover(
     const was = previous?.shards.find(({ name }) => name === shard.name)?.primary;
     if (was === undefined || shard.primary === undefined || was === shard.primary) continue;
     const old = members.get(was);
-    const cause = isHealthy(old) || old?.pod?.deleting === true ? 'HandOver' : 'PrimaryLost';
+    const isPlanned = isHealthy(old) || hasFullDisk(old) || old?.pod?.deleting === true;
+    const cause = isPlanned ? 'HandOver' : 'PrimaryLost';
     return { shard: shard.name, cause, time: now };
   }
   return previous?.lastFailover;

@@ -4,7 +4,7 @@ import type { RolloutMember } from '#operator/topology/rollout.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { Action } from './actions.ts';
 import { isNew } from './addresses.ts';
-import { isHealthy } from './cluster-view.ts';
+import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { desiredSet, isCurrent, liveSet, templateHash, wantedHash } from './objects.ts';
 
@@ -28,11 +28,13 @@ export function planRollout(view: ClusterView, now: string): RolloutPlan {
   );
   const rollout = existing.map((member): RolloutMember => {
     const facts = observed.members.get(member.name);
+    const inTouch = facts?.status?.quorum === true && facts.pod?.deleting === false;
     return {
       name: member.name,
       shard: member.shard,
       role: facts?.status?.role ?? 'unformed',
       healthy: isHealthy(facts),
+      ...(hasFullDisk(facts) ? { fullDisk: { inTouch } } : {}),
       current: isCurrent(view, member),
     };
   });
