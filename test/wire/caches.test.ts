@@ -4,15 +4,10 @@
  */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { openIoredis, openNodeRedis } from './clients.ts';
-import { clusterForTests } from './cluster.ts';
+import { accessTo, openIoredis, openNodeRedis } from './clients.ts';
+import { shardOf, threeShards } from './programs.ts';
 
-const cluster = clusterForTests(`
-apiVersion: holdfast.dev/v1alpha1
-kind: MemoryCluster
-metadata: {name: cached}
-spec: {numReplicasPerShard: 1, aclName: open-access, tlsEnabled: false}
-`);
+const cluster = threeShards();
 const KEY = 'price';
 /** How long after the reply to a write its old value may still be shown. */
 const MOMENT_MS = 100;
@@ -67,10 +62,11 @@ class Reader {
 function cachedByHand(reader: Reader): () => Promise<string | null> {
   const connections = cluster
     .members()
-    .filter(({ ports }) => ports.client > 0)
+    .filter(({ shard, ports }) => shard === shardOf(KEY) && ports.client > 0)
     .map(({ ports }) => {
       // with RESP3 the library keeps what it is told to itself
       const options = {
+        ...accessTo(cluster),
         host: '127.0.0.1',
         port: ports.client,
         protocol: 2,
@@ -127,8 +123,15 @@ test('no cache shows an old value for longer than a moment', { timeout: 240_000 
   let over = false;
   const isOver = (): boolean => over;
   const [library, byHand] = [new Reader(), new Reader()];
+  // the library counts from 0 whenever it asks for the members anew
+  const hits = (): number => nodeRedis.clientSideCache?.stats().hitCount ?? 0;
   const readers = Promise.all([
-    library.run(written, isOver, async () => await nodeRedis.get(KEY)),
+    library.run(written, isOver, async () => {
+      const before = hits();
+      const value = await nodeRedis.get(KEY);
+      if (hits() > before) library.fromCache++;
+      return value;
+    }),
     byHand.run(written, isOver, cachedByHand(byHand)),
   ]);
   const write = async (): Promise<void> => {
@@ -139,13 +142,13 @@ test('no cache shows an old value for longer than a moment', { timeout: 240_000 
     }
   };
   await write();
-  await cluster.handOver('0001');
+  await cluster.handOver(shardOf(KEY));
   await write();
-  cluster.kill((await cluster.primaryOf('0001')) ?? '', 'SIGKILL');
+  cluster.kill((await cluster.primaryOf(shardOf(KEY))) ?? '', 'SIGKILL');
   await write();
   over = true;
   await readers;
   expect({ library: library.late, byHand: byHand.late }).toEqual({ library: [], byHand: [] });
-  expect(nodeRedis.clientSideCache?.stats().hitCount).toBeGreaterThan(WRITES_BETWEEN);
+  expect(library.fromCache).toBeGreaterThan(WRITES_BETWEEN);
   expect(byHand.fromCache).toBeGreaterThan(WRITES_BETWEEN);
 });

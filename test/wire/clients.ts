@@ -13,15 +13,19 @@ function loginAt({ users }: LocalCluster): Partial<typeof APP> {
   return users.some(({ name }) => name === APP.username) ? APP : {};
 }
 
+/** User and TLS, as options of ioredis. */
+export function accessTo(cluster: LocalCluster) {
+  const { ca } = cluster;
+  return { ...loginAt(cluster), ...(ca === null ? {} : { tls: { ca } }) };
+}
+
 export function openIoredis(
   cluster: LocalCluster,
   options: Omit<ClusterOptions, 'redisOptions'> = {},
 ): Cluster {
-  const { endpoints, ca } = cluster;
-  const redisOptions = { ...loginAt(cluster), ...(ca === null ? {} : { tls: { ca } }) };
-  const client = new Cluster(endpoints, {
+  const client = new Cluster(cluster.endpoints, {
     clusterRetryStrategy: () => 20,
-    redisOptions,
+    redisOptions: accessTo(cluster),
     ...options,
   });
   client.on('error', () => {});

@@ -4,6 +4,7 @@
  */
 import { slotOfKey } from '#base/slot.ts';
 import type { LocalCluster } from '#operator/local/cluster.ts';
+import { shardName } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { APP, clusterForTests } from './cluster.ts';
 
@@ -62,18 +63,23 @@ export async function killPrimaryOf(cluster: LocalCluster, key: string): Promise
  * of what quick programs do.
  */
 export async function aimAtPrimaryOf(cluster: LocalCluster, key: string): Promise<() => boolean> {
+  return await aimAt(cluster, shardOf(key));
+}
+
+/** Which of the three has this key. */
+export function shardOf(key: string): string {
   const slot = slotOfKey(Buffer.from(key), 0, Buffer.byteLength(key));
-  return await aimAt(cluster, equalSlotRanges(SHARDS).findIndex(([, last]) => slot <= last) + 1);
+  return shardName(equalSlotRanges(SHARDS).findIndex(([, last]) => slot <= last) + 1);
 }
 
 /** Ends the process of the primary of a plain cluster, once all members are well. */
 export async function killPrimary(cluster: LocalCluster): Promise<void> {
-  const kill = await aimAt(cluster, 1);
+  const kill = await aimAt(cluster, shardName(1));
   if (!kill()) throw new Error('it has no primary');
 }
 
-async function aimAt(cluster: LocalCluster, shard: number): Promise<() => boolean> {
+async function aimAt(cluster: LocalCluster, shard: string): Promise<() => boolean> {
   await cluster.ready();
-  const primary = (await cluster.primaryOf(`${shard}`.padStart(4, '0'))) ?? '';
+  const primary = (await cluster.primaryOf(shard)) ?? '';
   return () => cluster.kill(primary, 'SIGKILL');
 }

@@ -2,14 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
-import { clusterForTests } from './cluster.ts';
+import { shardOf, threeShards } from './programs.ts';
 
-const shop = clusterForTests(`
-apiVersion: holdfast.dev/v1alpha1
-kind: MemoryCluster
-metadata: {name: shop}
-spec: {numReplicasPerShard: 1, tlsEnabled: false}
-`);
+const shop = threeShards();
 const WAITING = '{jobs}waiting';
 const TAKEN = '{jobs}taken';
 
@@ -57,9 +52,9 @@ test('a queue goes on through failovers: no job is lost, and none is handed out 
     }
   };
   await untilAllWork();
-  await shop.handOver('0001');
+  await shop.handOver(shardOf(WAITING));
   await untilAllWork();
-  shop.kill((await shop.primaryOf('0001')) ?? '', 'SIGKILL');
+  shop.kill((await shop.primaryOf(shardOf(WAITING))) ?? '', 'SIGKILL');
   await untilAllWork();
   while ((await producer.llen(WAITING)) > 0) await delay(20);
   end.abort();

@@ -4,14 +4,9 @@
  */
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
-import { clusterForTests } from './cluster.ts';
+import { shardOf, threeShards } from './programs.ts';
 
-const cluster = clusterForTests(`
-apiVersion: holdfast.dev/v1alpha1
-kind: MemoryCluster
-metadata: {name: jobs}
-spec: {numReplicasPerShard: 1, aclName: open-access, tlsEnabled: false}
-`);
+const cluster = threeShards();
 const KEY = 'jobs';
 const GROUPS = ['billing', 'mail'];
 const JOB_COUNT = 300;
@@ -124,7 +119,7 @@ test('workers share a stream through a death and a failover: nothing is lost, no
     ]);
   });
   for (let job = 0; job < JOB_COUNT; job++) {
-    if (job === FAILS_AT) cluster.kill((await cluster.primaryOf('0001')) ?? '', 'SIGKILL');
+    if (job === FAILS_AT) cluster.kill((await cluster.primaryOf(shardOf(KEY))) ?? '', 'SIGKILL');
     while ((await producer.xadd(KEY, '*', 'job', job).catch(() => null)) === null);
   }
   await Promise.all(running);

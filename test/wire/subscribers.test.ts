@@ -1,18 +1,13 @@
 /** Subscribers at every member of a cluster of three shards, by the client libraries, through the loss of a primary. */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { openIoredis, openNodeRedis } from './clients.ts';
-import { clusterForTests } from './cluster.ts';
+import { accessTo, openIoredis, openNodeRedis } from './clients.ts';
+import { threeShards } from './programs.ts';
 
-const shop = clusterForTests(`
-apiVersion: holdfast.dev/v1alpha1
-kind: MemoryCluster
-metadata: {name: shop}
-spec: {numShards: 3, numReplicasPerShard: 1, tlsEnabled: false}
-`);
+const shop = threeShards();
 
 function connect(port: number): Redis {
-  const client = new Redis({ host: '127.0.0.1', port, retryStrategy: () => 50 });
+  const client = new Redis({ ...accessTo(shop), host: '127.0.0.1', port, retryStrategy: () => 50 });
   client.on('error', () => {});
   onTestFinished(() => client.disconnect());
   return client;
