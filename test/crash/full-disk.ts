@@ -116,7 +116,9 @@ function refusals(load: Trial['load']): number {
 
 /** What a member last saw that its log may take before writes are refused. */
 async function roomOf({ ports }: LocalMember): Promise<number> {
-  const answer = await fetch(`http://127.0.0.1:${ports.metrics}/metrics`);
+  // filling a disk blocks this process, which would not see that a kept connection was closed meanwhile
+  const headers = { connection: 'close' };
+  const answer = await fetch(`http://127.0.0.1:${ports.metrics}/metrics`, { headers });
   return Number(/^holdfast_log_room_bytes\{.*\} (\d+)$/m.exec(await answer.text())?.[1]);
 }
 
