@@ -36,6 +36,10 @@ test('a healthy cluster is a tree of shards and members, and the exit code is 0'
    ├─ shop-0001-001  primary  zone-a  available  512 KiB of 1.0 MiB (50 %)
    ├─ shop-0001-002  replica  zone-b  available  256 KiB of 1.0 MiB (25 %)  3 entries behind
    └─ shop-0001-l01  log      zone-c  available
+to connect:
+  endpoint  shop.app.svc.cluster.local:6379
+  primary   shop-primary.app.svc.cluster.local:6379
+  Secret    shop-connection
 `);
   expect(exitCode).toBe(0);
 });
@@ -101,6 +105,26 @@ test('a disk without room shows, whether its pod is ready or not', async () => {
     /^shop is served, but not all members are well: shop-0001-001: its disk is full/,
   );
   expect(exitCode).toBe(1);
+});
+
+test('a slow disk is named with what to do, which is another thing when a majority is slow', async () => {
+  kube.putCluster();
+  const syncsIn = (member: string, role: string, seconds: number): void => {
+    const usual = `holdfast_log_usual_sync_seconds ${seconds}\n`;
+    kube.metrics.set(`shop-0001-${member}-0`, metrics(role, 524288, usual));
+  };
+  syncsIn('001', 'primary', 0.02);
+  syncsIn('002', 'replica', 0.25);
+  const one = await kube.run(status, ['shop']);
+  expect(one.stdout).toMatch(
+    /^shop is served, but the disk is slow at shop-0001-002 \(250 ms for a sync\)\n/,
+  );
+  expect(one.stdout).toContain('kubectl holdfast rebuild -n app shop shop-0001-002\n');
+  expect(one.exitCode).toBe(1);
+  syncsIn('001', 'primary', 0.1);
+  const most = await kube.run(status, ['shop']);
+  expect(most.stdout).toContain('Every write waits for one of these.');
+  expect(most.stdout).not.toContain('rebuild');
 });
 
 test('-o json has the same for programs; without a name, of all clusters', async () => {

@@ -1,4 +1,5 @@
 /** One cluster: what is wrong with it on top, then what a person asks next, row by row. */
+import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { Dashboard, Graph, Row } from './dashboard.ts';
 import { NAMESPACES, usage } from './overview.ts';
 import { SHARD_STATES, shardStates } from './state.ts';
@@ -46,7 +47,7 @@ const now: Row = {
       title: 'Cluster',
       description:
         'The state of its worst shard. Without a primary a shard neither reads nor writes; without a majority its writes wait, and none is lost.',
-      width: 6,
+      width: 5,
       query: `min(${shardStates(CHOSEN)})`,
       unit: 'none',
       words: SHARD_STATES,
@@ -76,10 +77,24 @@ const now: Row = {
     },
     {
       kind: 'figure',
+      title: 'Disks',
+      description: `A disk is slow when a sync usually takes ${SLOW_SYNC_SECONDS * 1000} ms or more; the table below says whose. See what else uses it, and its limits of IOPS and throughput. \`kubectl holdfast rebuild\` gives a member another volume.`,
+      width: 4,
+      query: `clamp_max(sum(${each('log_usual_sync_seconds')} >= bool ${SLOW_SYNC_SECONDS}), 2)`,
+      unit: 'none',
+      words: {
+        0: ['none is slow', 'green'],
+        1: ['one is slow', 'orange'],
+        2: ['several are slow', 'orange'],
+      },
+      none: ['unknown', 'gray'],
+    },
+    {
+      kind: 'figure',
       title: 'Room for the log',
       description:
         'What is free for the transaction log on the fullest disk. Writes are refused when nothing is left: raise `storage.size` before.',
-      width: 5,
+      width: 4,
       query: `min(holdfast_log_room_bytes{${CHOSEN}})`,
       unit: 'bytes',
       levels: ['red', [268_435_456, 'orange'], [1_073_741_824, 'green']],
@@ -88,7 +103,7 @@ const now: Row = {
       kind: 'figure',
       title: 'Newest backup',
       description: 'How old the newest complete backup is that has a Snapshot.',
-      width: 5,
+      width: 3,
       query: `time() - (max(holdfast_operator_memorycluster_backup_timestamp_seconds{${CLUSTER}}) > 0)`,
       unit: 's',
       decimals: 0,
@@ -128,6 +143,12 @@ const now: Row = {
           unit: 'none',
         },
         ...usage('shard', CHOSEN),
+        {
+          heading: 'Slowest disk is of',
+          query: `max by (shard, holder) (label_replace(topk by (shard) (1, holdfast_log_usual_sync_seconds{${CHOSEN}}), "holder", "$1", "member", "(.*)"))`,
+          shows: 'holder',
+          unit: 'none',
+        },
       ],
     },
   ],

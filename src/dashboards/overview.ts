@@ -1,4 +1,5 @@
 /** All clusters that one Prometheus knows, the worst on top. */
+import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { Column, Dashboard } from './dashboard.ts';
 import { SHARD_STATES, shardStates } from './state.ts';
 
@@ -43,6 +44,12 @@ export function usage(by: string, chosen: string): Column[] {
       unit: 'percentunit',
       decimals: 0,
       levels: ['red', [0.05, 'orange'], [0.15, 'transparent']],
+    },
+    {
+      heading: 'Slowest disk',
+      query: `max by (${by}) (holdfast_log_usual_sync_seconds{${chosen}})`,
+      unit: 's',
+      levels: ['transparent', [SLOW_SYNC_SECONDS, 'orange']],
     },
   ];
 }

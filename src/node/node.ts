@@ -166,7 +166,10 @@ export class Node implements NodeFacts {
     );
     this.#probes = new ProbeServer(
       {
-        onBeat: (lateMs) => metrics.loopLateNs.record(1 + Math.round(lateMs * 1e6)),
+        onBeat: (lateMs) => {
+          metrics.loopLateNs.record(1 + Math.round(lateMs * 1e6));
+          this.#storage.lookAtSyncs(lateMs);
+        },
         host: options.metricsHost,
         port: options.metricsPort,
         livenessSilenceMs: options.livenessSilenceMs,
@@ -521,6 +524,7 @@ export class Node implements NodeFacts {
       clients: this.#clients?.stats ?? null,
       log: this.#storage.log,
       diskReserveBytes: options.diskReserveBytes,
+      usualSyncSeconds: this.#storage.usualSync.seconds(clock.monotonicMs()),
       syncDurations: this.#storage.syncDurations,
       maxmemoryBytes: options.maxmemory,
       linkStates: this.#neighbours.links.linkStates(),

@@ -11,6 +11,7 @@ import type { Clock } from '#base/clock.ts';
 import { Histogram } from '#base/histogram.ts';
 import { invariant } from '#base/invariant.ts';
 import type { NodeFacts } from '#node/admin/member-admin.ts';
+import { UsualSync } from '#node/admin/usual-sync.ts';
 import type { Options } from '#node/config/options.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
 import { KeyFile } from '#node/log/key-file.ts';
@@ -58,6 +59,7 @@ export interface OpenedStorage {
 
 export class Storage {
   readonly syncDurations = new Histogram();
+  readonly usualSync = new UsualSync(this.syncDurations);
   readonly #options: Options;
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -96,6 +98,14 @@ export class Storage {
     }
     const { bavail, blocks, bsize } = statfsSync(this.#options.dataDir);
     return { healthy: true, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  }
+
+  /** See {@link UsualSync.look}. */
+  lookAtSyncs(lateMs: number): void {
+    const { log } = this;
+    const nowMs = this.#clock.monotonicMs();
+    // what waits for room does not wait for a slow disk
+    this.usualSync.look(nowMs, log === null || log.full ? 0 : log.oldestUnsyncedMs(nowMs), lateMs);
   }
 
   /** Where what the shard is to begin with waits, and how it is written. */

@@ -214,7 +214,7 @@ const ROOMS: Record<string, Room> = {
     may: ['#base', '#operator/api', '#operator/kube/object.ts', '#operator/resources/names.ts'],
   },
   'src/alerts': { pure: true, may: [] },
-  'src/dashboards': { pure: true, may: [] },
+  'src/dashboards': { pure: true, may: ['#base'] },
   'src/operator/main.ts': {
     pure: false,
     may: ['#base', '#operator', 'node:', 'pino', 'prom-client'],

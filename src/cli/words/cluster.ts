@@ -2,10 +2,12 @@
  * What is told of a cluster: its objects as the API server has them, and figures of its members, in one picture.
  * Whatever could not be read is left out of it, and said.
  */
+import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { ConditionValue } from '#operator/api/blocks.ts';
 import { CLUSTER_CONDITIONS } from '#operator/api/conditions.ts';
 import type { ConditionInfo } from '#operator/api/conditions.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#operator/api/memorycluster-status.ts';
+import { connectionSecretName } from '#operator/resources/names.ts';
 import type { MemberFigures } from './metrics.ts';
 import type { PodPicture } from './pods.ts';
 
@@ -77,6 +79,10 @@ export interface ClusterPicture {
   readonly summary: string;
   readonly phase: string;
   readonly endpoint: string;
+  /** For clients that know no clusters; '' with several shards. */
+  readonly primaryEndpoint: string;
+  /** The Secret with host, port and CA. */
+  readonly connectionSecret: string;
   readonly problems: readonly Finding[];
   /** What is being done, and what it waits for. */
   readonly underWay: readonly string[];
@@ -118,19 +124,20 @@ export function pictureOf(seen: Seen): ClusterPicture {
   const isSuspended = conditions.some(({ reason }) => reason === 'Suspended');
   const shown = isSuspended ? { ...seen, pods: null } : seen;
   const shards = (status.shards ?? []).map((shard) => pictureOfShard(shard, shown));
-  const problems = problemsOf(conditions);
+  const problems = [...problemsOf(conditions), ...slowDisks(seen)];
   const troubled = shards
     .flatMap(({ members }) => members)
     .filter(({ trouble }) => trouble !== '')
     .map(({ name, trouble }) => `${name}: ${trouble}`);
-  const endpoint = status.endpoint;
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     healthy: conditions.length > 0 && problems.length === 0 && troubled.length === 0,
     summary: summaryOf(object, conditions, problems, troubled),
     phase: status.phase ?? '',
-    endpoint: endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`,
+    endpoint: addressOf(status.endpoint),
+    primaryEndpoint: addressOf(status.primaryEndpoint),
+    connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
     advice: [
@@ -143,6 +150,10 @@ export function pictureOf(seen: Seen): ClusterPicture {
     events,
     hidden,
   };
+}
+
+function addressOf(endpoint: MemoryClusterStatus['endpoint']): string {
+  return endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`;
 }
 
 function isBroken(condition: ConditionValue, type: string): boolean {
@@ -169,6 +180,28 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
     const isNew = !reasons.has(finding.reason);
     reasons.add(finding.reason);
     return isNew;
+  });
+}
+
+/** No condition tells of these: the operator does nothing about them, and waits for none. */
+function slowDisks({ object, figures }: Seen): readonly Finding[] {
+  const { name: cluster, namespace = 'default' } = object.metadata;
+  return (object.status?.shards ?? []).flatMap(({ members }): Finding[] => {
+    const slow = members.flatMap(({ name }) => {
+      const seconds = figures.get(name)?.usualSyncSeconds ?? 0;
+      return seconds < SLOW_SYNC_SECONDS ? [] : [{ name, ms: Math.round(seconds * 1000) }];
+    });
+    if (slow.length === 0) return [];
+    const named = slow.map(({ name, ms }) => `${name} (${ms} ms for a sync)`).join(', ');
+    const remedy =
+      slow.length * 2 < members.length
+        ? 'See what else uses that disk or its node, and whether the volume is at its limit of IOPS or throughput. ' +
+          `For another volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
+        : 'Every write waits for one of these. Give the volumes more IOPS or throughput, or spread the writes with ' +
+          'more shards (numShards).';
+    return [
+      { condition: 'Disks', reason: 'DiskSlow', message: `the disk is slow at ${named}`, remedy },
+    ];
   });
 }
 

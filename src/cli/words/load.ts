@@ -42,7 +42,11 @@ export function loadOf(
     );
     const disks = found.flatMap(({ name, now, was }) => {
       const syncs = now.syncs - (was?.syncs ?? now.syncs);
-      if (syncs <= 0) return [];
+      if (syncs <= 0) {
+        // the slowest of all may have ended no sync between the looks
+        const syncMs = now.usualSyncSeconds * 1000;
+        return syncMs === 0 ? [] : [{ member: name, syncMs }];
+      }
       const syncMs = ((now.syncSeconds - (was?.syncSeconds ?? 0)) / syncs) * 1000;
       return [{ member: name, syncMs }];
     });

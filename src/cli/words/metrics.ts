@@ -38,6 +38,8 @@ export interface MemberFigures {
   /** Syncs of the log since its start, and how long they took in all. */
   readonly syncs: number;
   readonly syncSeconds: number;
+  /** What one takes at present; 0: unknown. */
+  readonly usualSyncSeconds: number;
 }
 
 export function figuresOf(text: string): MemberFigures {
@@ -57,6 +59,7 @@ export function figuresOf(text: string): MemberFigures {
     ),
     // a member that is not formed has no log, and says 0 of both
     diskIsFull: sum('log_disk_size_bytes') > 0 && sum('log_room_bytes') === 0,
+    usualSyncSeconds: sum('log_usual_sync_seconds'),
     syncs: sum('log_sync_duration_seconds_count'),
     syncSeconds: sum('log_sync_duration_seconds_sum'),
   };

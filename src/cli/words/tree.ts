@@ -21,6 +21,7 @@ export function treeOf(cluster: ClusterPicture, options: TreeOptions): string[] 
     ...section('wrong', cluster.problems.flatMap(findingLines)),
     ...section('being done', cluster.underWay),
     ...section('could be better', cluster.advice.flatMap(findingLines)),
+    ...section('to connect', connectionLines(cluster)),
     ...section(
       'latest events',
       columns(
@@ -38,6 +39,16 @@ export function treeOf(cluster: ClusterPicture, options: TreeOptions): string[] 
 
 function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `  ${line}`)];
+}
+
+function connectionLines(cluster: ClusterPicture): string[] {
+  const { endpoint, primaryEndpoint, connectionSecret } = cluster;
+  if (endpoint === '') return [];
+  return columns([
+    ['endpoint', endpoint],
+    ...(primaryEndpoint === '' ? [] : [['primary', primaryEndpoint]]),
+    ['Secret', connectionSecret],
+  ]);
 }
 
 function findingLines({ condition, reason, message, remedy }: Finding): string[] {

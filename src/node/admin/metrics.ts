@@ -132,6 +132,10 @@ export const METRICS = {
     type: 'histogram',
     help: 'Time to make a batch durable on this disk.',
   },
+  logUsualSyncSeconds: {
+    type: 'gauge',
+    help: 'What a sync takes at present: the median of the last 15 seconds with writes, those of a disk that stands still too; 0 when unknown.',
+  },
   commitDurationSeconds: {
     type: 'histogram',
     help: 'Time until a batch of writes is on disk in a majority, which their replies wait for; from some batches.',

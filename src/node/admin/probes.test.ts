@@ -83,6 +83,7 @@ const SAMPLE: MetricsSample = {
   logSizeBytes: 64,
   logDiskSizeBytes: 1024,
   logRoomBytes: 5,
+  logUsualSyncSeconds: 0.002,
   replicationLagSeconds: { 'shop-0001-002': 0.1 },
   voters: 3,
   votersInTouch: 3,

@@ -31,6 +31,7 @@ export interface SampleSources {
   /** With less room in the log writes are refused. */
   readonly diskReserveBytes: number;
   readonly syncDurations: Histogram;
+  readonly usualSyncSeconds: number;
   readonly maxmemoryBytes: number;
   readonly linkStates: Readonly<Record<string, number>>;
   readonly pulseStates: Readonly<Record<string, number>>;
@@ -63,6 +64,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     ...keyspaceFigures(member),
     ...hostFacts(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
     ...logFigures(sources),
+    logUsualSyncSeconds: sources.usualSyncSeconds,
     ...replicationFigures(member, sources),
     ...slotFigures(member),
     deniedTotal: member?.host.aclLog.denied ?? {},

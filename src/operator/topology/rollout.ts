@@ -4,8 +4,8 @@
  * first, then replicas, the primaries last, each after it has handed over: by then clients have long learnt the
  * new addresses of most replicas.
  *
- * A member with a full disk is unhealthy, but reads and deletes may rest on it, and it may lack the room to start again.
- * It goes only while the rest of its shard is in touch, and never as the primary.
+ * A member with a full disk is unhealthy, but reads and deletes may rest on it, and it may lack the room to start
+ * again. It goes only while the rest of its shard is in touch, and never as the primary.
  */
 
 /** A member as observed. */
