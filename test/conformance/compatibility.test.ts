@@ -5,8 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { admittedCommands } from '#node/commands/table.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { type Plain, readPlain, textOf } from './plain-reply.ts';
 import { RedisConnection } from './redis-server.ts';
@@ -31,7 +29,6 @@ kind: MemoryCluster
 metadata: {name: compatible}
 spec: {numReplicasPerShard: 0, aclName: open-access, tlsEnabled: false}
 `);
-const commands = new CommandIndex(admittedCommands(false));
 let redis: RedisConnection;
 
 beforeAll(async () => {
@@ -74,20 +71,9 @@ function sorted(value: Plain): Plain {
     : value.toSorted((a, b) => (textOf(a) < textOf(b) ? -1 : 1));
 }
 
-/** The case is about commands that are here. */
-function isHere({ command }: Case): boolean {
-  return command.every((line) => {
-    const [name, first = ''] = line.toLowerCase().split(' ');
-    const entry = commands.byName(name);
-    if (entry === undefined || entry.subcommands.length === 0) return entry !== undefined;
-    return commands.byName(`${name}|${first}`) !== undefined;
-  });
-}
-
 test('every case gets the replies that it names', async () => {
   const wrong: unknown[] = [];
-  const cases = CASES.filter(isHere);
-  for (const { name, command, result, command_binary, sort_result } of cases) {
+  for (const { name, command, result, command_binary, sort_result } of CASES) {
     await redis.call('FLUSHALL');
     for (const [i, line] of command.entries()) {
       const reply = valueOf(readPlain(await redis.call(...wordsOf(line, command_binary === true))));
@@ -97,5 +83,5 @@ test('every case gets the replies that it names', async () => {
     }
   }
   expect(wrong).toEqual([]);
-  expect(cases.length).toBeGreaterThan(200);
+  expect(CASES).toHaveLength(307);
 }, 120_000);
