@@ -93,17 +93,14 @@ export class SlotMap {
   }
 
   #computeOwners(): (ShardDescriptor | null)[] {
-    const owners: (ShardDescriptor | null)[] = Array.from({ length: SLOT_COUNT }, () => null);
-    const epochs = new Float64Array(SLOT_COUNT).fill(-1);
-    for (const descriptor of this.descriptors()) {
-      for (const { first, last, epoch } of descriptor.slots) {
-        for (let slot = first; slot <= last; slot++) {
-          if (epoch <= epochs[slot]) continue;
-          epochs[slot] = epoch;
-          owners[slot] = descriptor;
-        }
-      }
-    }
+    const owners = Array<ShardDescriptor | null>(SLOT_COUNT).fill(null);
+    // the last one to be written counts: the highest epoch, and of equal ones the first name
+    const claims = this.descriptors()
+      .reverse()
+      .flatMap((descriptor) => descriptor.slots.map((range) => ({ descriptor, range })))
+      .sort((a, b) => a.range.epoch - b.range.epoch);
+    for (const { descriptor, range } of claims)
+      owners.fill(descriptor, range.first, range.last + 1);
     return owners;
   }
 }
