@@ -8,6 +8,7 @@
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
 import { EFFECT } from './effects.ts';
 import {
   ENCODING_SHIFT,
@@ -93,8 +94,11 @@ export class Strings {
     const end = offset + valueEnd - valueStart;
     let oldLength = 0;
     let length = end;
+    let isZero = false;
     if (store.locate(key, keyStart, keyEnd) === 0) {
       store.insert(store.makeRecord(key, keyStart, keyEnd, TYPE_STRING, STRING_RAW, end, 0));
+      // so large a block is new from the system; touching all its pages would hold everybody up
+      isZero = end > CHUNK_BYTES;
       store.keepAbsence(key, keyStart, keyEnd);
     } else {
       store.beforeChange();
@@ -108,7 +112,9 @@ export class Strings {
     const { record } = store;
     const chunk = record >>> CHUNK_SHIFT;
     const valueAt = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
-    if (offset > oldLength) arena.bytes[chunk].fill(0, valueAt + oldLength, valueAt + offset);
+    if (offset > oldLength && !isZero) {
+      arena.bytes[chunk].fill(0, valueAt + oldLength, valueAt + offset);
+    }
     copyBytes(arena.views[chunk], valueAt + offset, viewOf(value), valueStart, end - offset);
     if (store.changedKey()) {
       store.recorder.begin(EFFECT.overwrite, key, keyStart, keyEnd);
