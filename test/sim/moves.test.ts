@@ -91,6 +91,51 @@ test('a shard gives up keys whose source is gone for long, and makes snapshots a
   for (const key of keys) expect(client.ask('STRLEN', key)).toBe(100_000);
 });
 
+/** A string of 4 MB that is about to move; what is said of it, with `!` while writes are held back. */
+function largeMove() {
+  const cluster = new SimCluster(HALVES, { seed: 1 });
+  cluster.ready();
+  const [source, target] = cluster.shards;
+  const client = new ClusterClient(cluster);
+  client.ask('SETRANGE', 'k', '4000000', 'x');
+  const moves = source.primary?.member?.slotMoves.moves;
+  invariant(moves !== undefined, 'the source has a primary');
+  const slot = slotOf('k');
+  const said: string[] = [];
+  const moments = new MovingMoments(cluster);
+  moments.onFrame = ({ type }) => {
+    if (/^(digested|prepare|refused)$/.test(type))
+      said.push(moves.parks(slot, true) ? `${type}!` : type);
+  };
+  const move = (): string[] => {
+    moves.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
+    const isDone = (): boolean => target.primary?.member?.ownership.owns(slot) === true;
+    expect(cluster.world.runWhile(isDone, 30_000)).toBe(true);
+    expect(moves.status(0).lastFailure).toBeNull();
+    return said;
+  };
+  return { moments, client, move };
+}
+
+test('a large value is digested at both ends before writes are held back', () => {
+  const { client, moments, move } = largeMove();
+  moments.arm('digest', () => client.send(['INCR', '{k}beside'], () => {}));
+  expect(move()).toEqual(['digested', 'prepare!']);
+});
+
+test('a large value that has changed since is digested again, in steps as well', () => {
+  const { client, moments, move } = largeMove();
+  moments.arm('digest', () => client.send(['SETRANGE', 'k', '0', 'y'], () => {}));
+  expect(move()).toContain('digested!');
+  expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
+});
+
+test('a large value moves to a shard whose version does not digest ahead', () => {
+  const { moments, move } = largeMove();
+  moments.lose('digest');
+  expect(move()).toEqual(['prepare!']);
+});
+
 test('slots go to and fro while clients count, and no count is lost', () => {
   const cluster = new SimCluster(HALVES, { seed: 2 });
   cluster.ready();

@@ -48,7 +48,14 @@ export class MovingMoments {
     this.#armed.push({ moment, untilMs: this.#cluster.world.nowMs + PATIENCE_MS, deed });
   }
 
+  /** Whenever this is said it is lost, until {@link disarm}. */
+  lose(moment: MoveFrame['type']): void {
+    this.#cluster.network.loses = (type, bytes) =>
+      type === PEER_FRAME_MOVE && decodeFrame(bytes)?.type === moment;
+  }
+
   disarm(): void {
+    this.#cluster.network.loses = null;
     this.#armed = [];
   }
 

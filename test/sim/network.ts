@@ -2,6 +2,7 @@
  * Links between members: delay (so also reordering), loss, duplication, and cuts in either direction. A frame that is
  * on its way when its direction is cut does not arrive.
  */
+import { copyOf } from './copies.ts';
 import type { World } from './world.ts';
 
 type Receive = (from: string, type: number, bytes: Uint8Array) => void;
@@ -19,6 +20,8 @@ export class SimNetwork {
   duplicateChance = 0;
   /** Sees every frame that is sent, before anything happens to it; frames are not to be kept. */
   onSent: (from: string, to: string, type: number, bytes: Uint8Array) => void = () => {};
+  /** Frames of which this says so are lost. */
+  loses: ((type: number, bytes: Uint8Array) => boolean) | null = null;
   /** Sees every frame that arrives, before its receiver does. */
   onArrived: (from: string, to: string, type: number, bytes: Uint8Array) => void = () => {};
 
@@ -42,7 +45,8 @@ export class SimNetwork {
   }
 
   isCut(from: string, to: string): boolean {
-    return this.#isCut(`${from}>${to}`);
+    if (this.#cut.size > 0 && this.#cut.has(`${from}>${to}`)) return true;
+    return this.#under?.isCut(from, to) ?? false;
   }
 
   /** Cuts `id` off from all of `others`, both ways. */
@@ -59,10 +63,6 @@ export class SimNetwork {
     this.#slow.set(`${from}>${to}`, extraMs);
   }
 
-  extraMs(direction: string): readonly [number, number] | undefined {
-    return this.#slow.get(direction);
-  }
-
   heal(): void {
     this.#cut.clear();
     this.#slow.clear();
@@ -71,24 +71,23 @@ export class SimNetwork {
   send(from: string, to: string, type: number, bytes: Uint8Array): void {
     const world = this.#world;
     this.onSent(from, to, type, bytes);
-    if (world.random.chance(this.lossChance)) return;
+    if (world.random.chance(this.lossChance) || this.loses?.(type, bytes) === true) return;
     const copies = world.random.chance(this.duplicateChance) ? 2 : 1;
-    const direction = `${from}>${to}`;
-    const extra = this.#slow.get(direction) ?? this.#under?.extraMs(direction);
-    const sent = bytes.slice();
+    const extra = this.#extraMs(from, to);
+    const sent = copyOf(bytes);
     for (let i = 0; i < copies; i++) {
       const extraMs = extra === undefined ? 0 : world.between(...extra);
       world.after(world.between(...this.delayMs) + extraMs, () => {
         const receive = this.#receivers.get(to);
-        if (receive === undefined || this.#isCut(direction)) return;
+        if (receive === undefined || this.isCut(from, to)) return;
         this.onArrived(from, to, type, sent);
         receive(from, type, sent);
       });
     }
   }
 
-  #isCut(direction: string): boolean {
-    const under = this.#under;
-    return this.#cut.has(direction) || (under !== null && under.#isCut(direction));
+  #extraMs(from: string, to: string): readonly [number, number] | undefined {
+    const own = this.#slow.size > 0 ? this.#slow.get(`${from}>${to}`) : undefined;
+    return own ?? (this.#under === null ? undefined : this.#under.#extraMs(from, to));
   }
 }

@@ -12,6 +12,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { Digest } from './digest.ts';
+import { DigestPass } from './digest-pass.ts';
 import { countOf, letTablesGo, takeIn } from './dropping.ts';
 import type { EffectApplier } from './effect-applier.ts';
 import { SlotIndex } from './slot-index.ts';
@@ -47,10 +48,12 @@ export class Aside {
     return this.#within(() => this.#store.digest.textOf(first, last));
   }
 
-  /** As `KeyspaceCore.digestSlice`. */
-  digestSlice(first: number, last: number, maxKeys: number): boolean {
-    if (this.#store.beside === null) return true;
-    return this.#within(() => this.#store.digest.slice(first, last, maxKeys));
+  /** As `KeyspaceCore.digestAhead`. */
+  digestAhead(first: number, last: number): Pick<DigestPass, 'step'> {
+    const pass = new DigestPass(this.#store, first, last);
+    return {
+      step: (maxBytes) => this.#store.beside === null || this.#within(() => pass.step(maxBytes)),
+    };
   }
 
   /** Applies bytes[start, end) of another shard's effects to keys aside; they are made when they are not there. */
@@ -90,7 +93,7 @@ export class Aside {
 
   /** Nothing lies aside in these slots any more. */
   #gone(first: number, last: number): void {
-    this.#digest?.dirty.fill(1, first, last + 1);
+    for (let slot = first; slot <= last; slot++) this.#digest?.markSlot(slot);
     this.#settle();
   }
 

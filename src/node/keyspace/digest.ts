@@ -3,30 +3,31 @@
  * lie aside (aside.ts) have one of their own.
  *
  * The sum of each slot is kept with a mark that is set when the slot changes, so asking again costs only as much
- * as has changed. Invariant: a slot without a mark has the digest that is kept for it.
+ * as has changed. A pass (digest-pass.ts) also leaves the sums of large values, which outlast changes of other keys.
+ *
+ * Invariants: a slot without a mark has the digest that is kept for it; nothing is kept of a value that has changed.
  */
 import { TABLE_COUNT } from './databases.ts';
 import { ContentDigest, digestText } from './content-digest.ts';
+import { DigestPass } from './digest-pass.ts';
 import type { Store } from './store.ts';
 import { DECLARATIONS } from './types/declarations.ts';
+import { ValueDigest } from './value-digest.ts';
 
 const WORDS = 4;
 const CHANGED = 1;
-/** Digested in slices; whoever changes it meanwhile puts {@link CHANGED} in the place of that. */
+/** A pass is at it; whoever changes it meanwhile puts {@link CHANGED} in the place of that. */
 const UNDER_WAY = 2;
 
 export class Digest {
-  /** 0 for each slot that was digested since it has changed; whoever changes one sets 1. */
-  readonly dirty = new Uint8Array(TABLE_COUNT);
+  /** 0 for each slot that was digested since it has changed. */
+  readonly #dirty = new Uint8Array(TABLE_COUNT);
   readonly #store: Store;
   readonly #slots = new Int32Array(TABLE_COUNT * WORDS);
   readonly #total = new Int32Array(WORDS);
   readonly #content = new ContentDigest();
-  /** The slot that is {@link UNDER_WAY}, up to which hash, and what came out so far. */
-  #begun = -1;
-  #hash = 0;
-  readonly #part = new ContentDigest();
-  readonly #addPart = (record: number): void => this.#add(record, this.#part);
+  /** By slot, and by the hash of the key. */
+  readonly #values = new Map<number, Map<number, ValueDigest>>();
 
   constructor(store: Store) {
     this.#store = store;
@@ -34,21 +35,36 @@ export class Digest {
 
   /** Everything has been deleted. */
   forget(): void {
-    this.dirty.fill(0);
+    this.#dirty.fill(0);
     this.#slots.fill(0);
     this.#total.fill(0);
+    this.#values.clear();
   }
 
   markAll(): void {
-    this.dirty.fill(1);
+    this.#dirty.fill(CHANGED);
+    this.#values.clear();
+  }
+
+  /** Any key of the slot may have changed. */
+  markSlot(slot: number): void {
+    this.#dirty[slot] = CHANGED;
+    this.#values.delete(slot);
+  }
+
+  /** The key of this hash has changed, come or gone. */
+  markKey(slot: number, hash: number): void {
+    this.#dirty[slot] = CHANGED;
+    if (this.#values.size > 0) this.forgetValue(slot, hash);
   }
 
   /** 32 lower-case hexadecimal digits; all zero for an empty keyspace. */
   text(): string {
-    const { dirty } = this;
-    this.#giveUp();
-    for (let slot = dirty.indexOf(CHANGED); slot >= 0; slot = dirty.indexOf(CHANGED, slot + 1)) {
-      this.#digestSlot(slot);
+    const dirty = this.#dirty;
+    for (const mark of [CHANGED, UNDER_WAY]) {
+      for (let slot = dirty.indexOf(mark); slot >= 0; slot = dirty.indexOf(mark, slot + 1)) {
+        this.#digestSlot(slot);
+      }
     }
     const { digest: libraries } = this.#store.libraries;
     return digestText(this.#total.map((sum, word) => sum ^ libraries[word]));
@@ -56,49 +72,39 @@ export class Digest {
 
   /** As {@link text}, of the keys in some slots alone. */
   textOf(first: number, last: number): string {
+    new DigestPass(this.#store, first, last).step(Infinity);
     const sum = new Int32Array(WORDS);
     for (let slot = first; slot <= last; slot++) {
-      if (this.dirty[slot] !== 0) this.#digestSlot(slot);
       for (let word = 0; word < WORDS; word++) sum[word] ^= this.#slots[slot * WORDS + word];
     }
     return digestText(sum);
   }
 
-  /** Digests about so many keys, so that {@link textOf} these slots costs less; true when it costs nothing more. */
-  slice(first: number, last: number, maxKeys: number): boolean {
-    const { counts } = this.#store.index;
-    let left = maxKeys;
-    for (let slot = first; slot <= last; slot++) {
-      if (this.dirty[slot] === 0) continue;
-      if (left <= 0) return false;
-      if (counts[slot] <= left && slot !== this.#begun) this.#digestSlot(slot);
-      else if (!this.#digestPart(slot, left)) return false;
-      left -= counts[slot] + 1;
-    }
+  /** A pass comes to a slot; false when there is nothing to do. */
+  beginSlot(slot: number): boolean {
+    if (this.#dirty[slot] === 0) return false;
+    this.#dirty[slot] = UNDER_WAY;
     return true;
   }
 
-  /** Digests more of a slot, from the beginning if it has changed; true when that was all. */
-  #digestPart(slot: number, most: number): boolean {
-    const { table, index } = this.#store;
-    if (slot !== this.#begun || this.dirty[slot] !== UNDER_WAY) {
-      this.#giveUp();
-      this.#begun = slot;
-      this.#hash = 0;
-      this.#part.clear();
-      this.dirty[slot] = UNDER_WAY;
-    }
-    this.#hash = table.scan(index.rootOf(slot), this.#hash, most, this.#addPart);
-    if (this.#hash !== 0) return false;
-    this.#begun = -1;
-    this.#keep(slot, this.#part);
-    return true;
+  /** What the pass has found counts unless the slot has changed meanwhile. */
+  endSlot(slot: number, content: ContentDigest): void {
+    if (this.#dirty[slot] === UNDER_WAY) this.#keep(slot, content);
   }
 
-  #giveUp(): void {
-    if (this.#begun >= 0 && this.dirty[this.#begun] === UNDER_WAY)
-      this.dirty[this.#begun] = CHANGED;
-    this.#begun = -1;
+  /** What is digested of a large value since its key has changed. */
+  ofValue(slot: number, hash: number, name: string): ValueDigest {
+    const values = this.#values.get(slot) ?? new Map<number, ValueDigest>();
+    const known = values.get(hash);
+    if (known?.name === name) return known;
+    const value = new ValueDigest(name);
+    this.#values.set(slot, values.set(hash, value));
+    return value;
+  }
+
+  forgetValue(slot: number, hash: number): void {
+    const values = this.#values.get(slot);
+    if (values?.delete(hash) === true && values.size === 0) this.#values.delete(slot);
   }
 
   #digestSlot(slot: number): void {
@@ -123,6 +129,6 @@ export class Digest {
       this.#total[word] ^= this.#slots[at] ^ content.sum[word];
       this.#slots[at] = content.sum[word];
     }
-    this.dirty[slot] = 0;
+    this.#dirty[slot] = 0;
   }
 }

@@ -185,7 +185,7 @@ function moveTables(
     table.initialize(from.rootOf(slot));
     to.setCounts(slot, count, from.expiring[slot]);
     from.setCounts(slot, 0, 0);
-    digest.dirty[slot] = 1;
+    digest.markSlot(slot);
     if (from.size > 0) moveExpiries(store, from, to, slot);
   }
   if (from.size === 0) {
@@ -295,7 +295,7 @@ function setCounts(
     const table = first + i;
     if (counts[i] === 0 && index.counts[table] === 0) continue;
     index.setCounts(table, counts[i], expiring[i]);
-    digest.dirty[table] = 1;
+    digest.markSlot(table);
   }
 }
 

@@ -8,6 +8,7 @@ import { Aside } from './aside.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { Compaction } from './compaction.ts';
 import { PLACES_TABLE } from './databases.ts';
+import { DigestPass } from './digest-pass.ts';
 import { countOf, dropGivenAway } from './dropping.ts';
 import type { EncodingLimits } from './encodings.ts';
 import { Hashes } from './hashes.ts';
@@ -313,12 +314,9 @@ export class KeyspaceCore {
     return this.store.digest.textOf(first, last);
   }
 
-  /**
-   * Digests about so many keys of these slots; true when {@link digestOf} has nothing more to do, until some change.
-   * A slot that changes while its turn is on is begun anew.
-   */
-  digestSlice(first: number, last: number, maxKeys: number): boolean {
-    return this.store.digest.slice(first, last, maxKeys);
+  /** Does in steps what {@link digestOf} these slots would have to do at once. */
+  digestAhead(first: number, last: number): DigestPass {
+    return new DigestPass(this.store, first, last);
   }
 
   /** How many keys these slots have. */

@@ -169,7 +169,7 @@ export class Loader implements PartTaker {
     words[at] = (words[at] & NO_TIME_MASK) | (accessedAt24 << TIME_SHIFT);
     store.insert(record);
     store.setExpiry(expiresAtMs);
-    store.digest.dirty[store.slot] = 1;
+    store.digest.markKey(store.slot, store.hash);
     store.forget();
     return record;
   }

@@ -192,31 +192,6 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('a digest that was prepared in slices is that of the keys as they are', () => {
-  const random = new Prng(6);
-  const driver = new Driver('primary');
-  const { keyspace } = driver;
-  const slots = ['{a}', '{b}', '{c}'].map(tableOfText).sort((one, other) => one - other);
-  const [first, , last] = slots;
-  const other = new Driver('replica', [3, 4]);
-  let prepared = 0;
-  for (let round = 0; round < 150; round++) {
-    const key = `{${'abc'[random.below(3)]}}${random.below(200)}`;
-    if (random.chance(0.3)) driver.set(key, String(round), random.below(2) * 2_000_000);
-    else if (random.chance(0.05)) driver.delete(key);
-    const isDone = keyspace.digestSlice(first, last, 1 + random.below(150));
-    if (isDone) prepared++;
-    if (random.chance(isDone ? 0.5 : 0.9)) continue;
-    const digest = random.chance(0.5) ? keyspace.digestOf(first, last) : keyspace.digest();
-    const out = new ByteWriter();
-    other.keyspace.clear();
-    while (!keyspace.copySlots(first, last, out).step(Infinity));
-    other.keyspace.apply(out.bytes, 0, out.length);
-    expect({ round, digest }).toEqual({ round, digest: other.keyspace.digest() });
-  }
-  expect(prepared).toBeGreaterThan(10);
-});
-
 test('keys are copied in steps of about as many bytes as are wanted', () => {
   const driver = new Driver('primary');
   for (let i = 0; i < 1000; i++) driver.set(`{slot}${i}`, 'v'.repeat(80));

@@ -251,7 +251,7 @@ export class Store {
   changedAside(root: number): boolean {
     this.records.setRootOf(this.record, root);
     this.accessTimes.touch(this.record);
-    this.digest.dirty[this.slot] = 1;
+    this.digest.markKey(this.slot, this.hash);
     return this.note();
   }
 
@@ -443,7 +443,7 @@ export class Store {
     this.table.remove(index.rootOf(slot), this.hash, record);
     index.counts[slot]--;
     index.size--;
-    this.digest.dirty[slot] = 1;
+    this.digest.markKey(slot, this.hash);
     this.record = 0;
     this.#keyBytes = NONE;
     return record;
@@ -451,7 +451,7 @@ export class Store {
 
   /** The key located last, which is there, has been changed. True when the effect is to be recorded. */
   changedKey(): boolean {
-    this.digest.dirty[this.slot] = 1;
+    this.digest.markKey(this.slot, this.hash);
     if (this.watches.hears(this.hash)) this.#tellWatches(true);
     return this.note();
   }

@@ -1,54 +1,14 @@
 import { expect, test } from 'vitest';
-import { ByteWriter } from '#base/bytes.ts';
 import { Arrivals } from './arrivals.ts';
-import { decodeMoveEntry, encodeMoveEntry, type MoveEntry } from './entries.ts';
-import type { MoveFrame } from './frames.ts';
-import type { MoveHost } from './host.ts';
-import { Ledger } from './ledger.ts';
+import { testHost } from './testing/host.ts';
 
 const NAME = { from: '0001', number: 1 } as const;
 const IMPORT = { op: 'import', ...NAME, first: 10, last: 19, epoch: 4 } as const;
 
 /** A target whose proposals are applied by the test, and which is sure to lead, or not. */
 function setUp(isSure: boolean) {
-  const none = (): void => undefined;
-  const proposed: MoveEntry[] = [];
-  const sent: MoveFrame[] = [];
-  const owned = { ranges: [], retired: false, apply: none };
-  const ledger = new Ledger(owned, null);
-  const host: MoveHost = {
-    shard: '0002',
-    ledger,
-    keys: {
-      aside: { apply: none, take: none, drop: none, count: () => 0, digest: () => '' },
-      effects: new ByteWriter(),
-      dropSlots: none,
-      copySlots: () => ({ keys: 0, wantsQuiet: false, pass: none, step: () => true }),
-      countKeysInSlot: () => 0,
-      countOf: () => 0,
-      digestOf: () => '',
-    },
-    appliedIndex: 1,
-    newestBatch: 0,
-    committedBatch: 0,
-    shardTimeMs: 0,
-    checkpointIsDue: false,
-    mayBegin: true,
-    hasRoom: true,
-    isSure: () => isSure,
-    propose: (payload) => proposed.push(decodeMoveEntry(payload)),
-    proposePiece: () => 0,
-    librariesFor: () => new Uint8Array(0),
-    takeLibraries: none,
-    send: (_shard, frame) => sent.push(frame) > 0,
-    answer: none,
-    ownerOf: () => '',
-    owns: () => false,
-    waitersMayGo: none,
-    moved: none,
-  };
-  const apply = (entry: MoveEntry): number => ledger.apply(encodeMoveEntry(entry));
-  return { arrivals: new Arrivals(host), apply, proposed, sent };
+  const { host, ...rest } = testHost(isSure);
+  return { arrivals: new Arrivals(host), ...rest };
 }
 
 test.each([

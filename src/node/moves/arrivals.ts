@@ -3,9 +3,10 @@
  * goes on from there; only the source decides, and is asked until it has.
  */
 import { comingName, type Coming } from './ledger.ts';
+import { digestOn } from './digest-round.ts';
 import { encodeMoveEntry, encodePiece, type MoveEntry } from './entries.ts';
-import type { MoveFrame, Offer, PieceFrame, Prepare, VerdictFrame } from './frames.ts';
-import type { MoveHost } from './host.ts';
+import type { Digests, MoveFrame, Offer, PieceFrame, Prepare, VerdictFrame } from './frames.ts';
+import type { Digesting, MoveHost } from './host.ts';
 import { SAID_AGAIN_MS } from './timing.ts';
 
 /** Nothing was heard of a move for so long: its source is asked. */
@@ -27,6 +28,9 @@ interface Progress {
   /** The last that the source was told of; -1: not even that the move goes on. */
   told: number;
   toldPrepared: boolean;
+  /** The keys are digested when so many pieces are here; null when that is done. */
+  digestAt: number;
+  digesting: Digesting | null;
   /** What was proposed last, besides pieces, and is not applied yet; 0: nothing. */
   index: number;
   /** That was the end of the move, of which the source is waiting to hear. */
@@ -67,6 +71,9 @@ export class Arrivals {
       case 'piece':
         this.#piece(frame, nowMs);
         return;
+      case 'digest':
+        this.#digest(frame, nowMs);
+        return;
       case 'prepare':
         this.#prepare(frame, nowMs);
         return;
@@ -94,6 +101,11 @@ export class Arrivals {
       if (progress.told !== pieces) {
         progress.told = pieces;
         this.#host.send(from, { type: 'taken', from, number, pieces });
+      }
+      const { digesting, digestAt } = progress;
+      if (digesting !== null && pieces >= digestAt && digestOn(this.#host, digesting)) {
+        progress.digesting = null;
+        this.#host.send(from, { type: 'digested', from, number, pieces: digestAt });
       }
       if (preparedMs !== 0 && !progress.toldPrepared) {
         progress.toldPrepared = true;
@@ -165,6 +177,20 @@ export class Arrivals {
     }
   }
 
+  #digest({ from, number, pieces }: Digests, nowMs: number): void {
+    const name = comingName(from, number);
+    const coming = this.#host.ledger.coming.get(name);
+    if (coming === undefined) return;
+    const progress = this.#progressOf(name, coming, nowMs);
+    if (pieces > progress.digestAt) {
+      progress.digestAt = pieces;
+      progress.digesting = this.#host.keys.aside.digestAhead(coming.first, coming.last);
+    }
+    if (progress.digesting === null)
+      this.#host.send(from, { type: 'digested', from, number, pieces });
+    else this.#host.send(from, { type: 'digesting', from, number, pieces: coming.pieces });
+  }
+
   #prepare(frame: Prepare, nowMs: number): void {
     const { from, number } = frame;
     const { ledger, appliedIndex, keys } = this.#host;
@@ -233,5 +259,14 @@ export class Arrivals {
 function newProgress(from: string, number: number, proposed: number, heardMs: number): Progress {
   const askedMs = Number.NEGATIVE_INFINITY;
   const nothing = { told: -1, toldPrepared: false, index: 0, isEnd: false, askedMs };
-  return { from, number, proposed, early: new Map(), ...nothing, heardMs };
+  return {
+    from,
+    number,
+    proposed,
+    early: new Map(),
+    digestAt: 0,
+    digesting: null,
+    ...nothing,
+    heardMs,
+  };
 }

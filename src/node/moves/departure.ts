@@ -9,10 +9,13 @@
  * held back until the verdict is applied, and reads too once the target was asked whether it has the same: a key whose
  * time ends then is gone for nobody who has not the later time of the other shard.
  *
+ * Both ends digest the keys before writes are held back, and after that what has changed meanwhile (digest-round.ts).
+ *
  * Nothing leaves before the batch is committed that it is from.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
+import { DigestRound } from './digest-round.ts';
 import { encodeMoveEntry, type Span } from './entries.ts';
 import type { MoveFrame } from './frames.ts';
 import type { Copy, MoveHost } from './host.ts';
@@ -30,7 +33,7 @@ const WINDOW_BYTES = 2 * 1024 * 1024;
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
 /** Writes are held back when no more than this is on its way. */
 const NEARLY_THERE_BYTES = 256 * 1024;
-/** They are held back for no longer before it is given up. */
+/** They are held back for no longer before it is given up, counted from when the keys are digested. */
 const LONGEST_HOLD_MS = 2000;
 /** The same while a large value is copied that changes all the time. */
 const LONGEST_QUIET_MS = 5000;
@@ -80,6 +83,8 @@ export class Departure {
   #takenMs = 0;
   #heardMs: number;
   #heldMs = 0;
+  /** That of this phase. */
+  #round: DigestRound | null = null;
   #isPrepared = false;
 
   constructor(host: MoveHost, order: Order, nowMs: number) {
@@ -157,6 +162,7 @@ export class Departure {
   /** The target has said something about this move. */
   heard(frame: MoveFrame, nowMs: number): void {
     this.#heardMs = nowMs;
+    this.#round?.heard(frame, nowMs);
     if (frame.type === 'refused') {
       this.#giveUp(frame.reason);
     } else if (frame.type === 'taken') {
@@ -251,15 +257,32 @@ export class Departure {
   }
 
   #holdWhenNear(nowMs: number): void {
-    if (!this.#isCopied || this.#waitingBytes > NEARLY_THERE_BYTES) return;
+    if (!this.#isCopied || !(this.holds || this.#isDigested(nowMs))) return;
+    if (this.#waitingBytes > NEARLY_THERE_BYTES) return;
+    this.#round = null;
     this.#hold(nowMs);
     this.phase = 'settling';
+    // when no piece is on its way, nothing else comes before the next tick
+    this.#host.wake();
     this.#saidMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Goes on with the round of this phase. */
+  #isDigested(nowMs: number): boolean {
+    const { first, last, to } = this.order;
+    this.#round ??= new DigestRound(this.#host, this.#host.keys.digestAhead(first, last), to, {
+      type: 'digest',
+      ...this.#name,
+      pieces: this.#nextPiece - 1,
+    });
+    const isDone = this.#round.run(nowMs);
+    this.#heldMs = Math.max(this.#heldMs, this.#round.workedMs);
+    return isDone;
   }
 
   /** All is there: asks whether it is the same. */
   #prepareWhenLevel(nowMs: number): void {
-    if (this.#pieces.length > 0) return;
+    if (!(this.#isPrepared || this.#isDigested(nowMs)) || this.#pieces.length > 0) return;
     const { first, last } = this.order;
     if (nowMs - this.#saidMs < SAID_AGAIN_MS && this.#isPrepared) return;
     if (!this.#isPrepared) this.#saidMs = Number.NEGATIVE_INFINITY;

@@ -6,6 +6,7 @@
  * |---|---|
  * | `offer` | these slots are to move: may their keys come? |
  * | `piece` | a piece of the keys |
+ * | `digest` | digest the keys when so many pieces are there: they will be compared |
  * | `prepare` | that were all: is the same there as here? |
  * | `verdict` | they have moved, or stay |
  * | `over` | the answer to `ask` when the move was forgotten |
@@ -13,6 +14,7 @@
  * | from the target | |
  * |---|---|
  * | `taken` | so many pieces are committed; with 0 the answer to `offer` |
+ * | `digesting`, `digested` | the answers to `digest`: not yet, with so many pieces here; done, of so many |
  * | `refused` | the move cannot go on, and why |
  * | `prepared` | all keys are here and committed |
  * | `ended` | the verdict is committed |
@@ -61,6 +63,11 @@ export interface Taken extends Named {
   readonly pieces: number;
 }
 
+export interface Digests extends Named {
+  readonly type: 'digest' | 'digesting' | 'digested';
+  readonly pieces: number;
+}
+
 export interface Refused extends Named {
   readonly type: 'refused';
   readonly reason: string;
@@ -70,7 +77,15 @@ export interface Word extends Named {
   readonly type: 'over' | 'prepared' | 'ended' | 'ask';
 }
 
-export type MoveFrame = Offer | PieceFrame | Prepare | VerdictFrame | Taken | Refused | Word;
+export type MoveFrame =
+  | Offer
+  | PieceFrame
+  | Prepare
+  | VerdictFrame
+  | Taken
+  | Digests
+  | Refused
+  | Word;
 
 const TYPES = [
   'offer',
@@ -83,6 +98,9 @@ const TYPES = [
   'prepared',
   'ended',
   'ask',
+  'digest',
+  'digesting',
+  'digested',
 ] as const;
 
 const writer = new ByteWriter();
@@ -115,6 +133,9 @@ export function encodeFrame(frame: MoveFrame): Uint8Array {
       writer.uint8(frame.released ? 1 : 0);
       break;
     case 'taken':
+    case 'digest':
+    case 'digesting':
+    case 'digested':
       writer.uint53(frame.pieces);
       break;
     case 'refused':
@@ -160,6 +181,9 @@ export function decodeFrame(bytes: Uint8Array): MoveFrame | null {
     case 'verdict':
       return { type, ...name, released: reader.uint8() === 1 };
     case 'taken':
+    case 'digest':
+    case 'digesting':
+    case 'digested':
       return { type, ...name, pieces: reader.uint53() };
     case 'refused':
       return { type, ...name, reason: reader.string() };

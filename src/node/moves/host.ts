@@ -12,10 +12,16 @@ export interface Copy {
   step(maxBytes: number): boolean;
 }
 
+/** Digests slots in steps (`#node/keyspace/digest-pass.ts`). */
+export interface Digesting {
+  step(maxBytes: number): boolean;
+}
+
 export interface PrimaryKeys extends MovingKeys {
   readonly aside: MovingKeys['aside'] & {
     count(first: number, last: number): number;
     digest(first: number, last: number): string;
+    digestAhead(first: number, last: number): Digesting;
   };
   /** Effects made since the last batch was closed. */
   readonly effects: ByteWriter;
@@ -23,6 +29,7 @@ export interface PrimaryKeys extends MovingKeys {
   countKeysInSlot(slot: number): number;
   countOf(first: number, last: number): number;
   digestOf(first: number, last: number): string;
+  digestAhead(first: number, last: number): Digesting;
 }
 
 export interface MoveHost {
@@ -57,6 +64,8 @@ export interface MoveHost {
   /** The shard that owns a slot, as gossip has it; '' when none is known. */
   ownerOf(slot: number): string;
   owns(slot: number): boolean;
+  /** There is more to do as soon as clients have had their turn. */
+  wake(): void;
   /** Commands that wait for a move are to be looked at again. */
   waitersMayGo(): void;
   /** These slots are another shard's, which clients can be told now. */

@@ -24,6 +24,7 @@ export class SlotMoves implements MoveHost {
   readonly ledger: Ledger;
   readonly keys: Keyspace;
   readonly moves: Moves;
+  readonly wake: () => void;
   readonly #member: Member;
   readonly #map: SlotMap;
   readonly #peers: Peers;
@@ -33,11 +34,13 @@ export class SlotMoves implements MoveHost {
   constructor(
     member: Member,
     { identity, map, ownership }: MemberOptions,
-    { clock, peers }: MemberPorts,
+    ports: MemberPorts,
     proposals: Proposals,
   ) {
+    const { clock, peers } = ports;
     this.#member = member;
     this.shard = identity.shard;
+    this.wake = () => ports.wake();
     this.#map = map;
     this.#peers = peers;
     this.#proposals = proposals;
