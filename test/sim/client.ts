@@ -1,5 +1,5 @@
 /** Simulated connections of clients: one to one member, and the replies that came back over it. */
-import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { latin1 } from '#base/bytes.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 
 export type Reply = string | number | null | Reply[] | ReplyError;
@@ -73,7 +73,8 @@ export class SimConnection implements ClientConnection {
       out += `*${words.length}\r\n`;
       for (const word of words) out += `$${word.length}\r\n${word}\r\n`;
     }
-    const bytes = fromLatin1(out);
+    const { buffer, byteOffset, length } = Buffer.from(out, 'latin1');
+    const bytes = new Uint8Array(buffer, byteOffset, length);
     this.#deliver(() => this.handler?.data(bytes, 0, bytes.length));
   }
 

@@ -18,6 +18,7 @@ import type { Persist, Recovered } from '#node/raft/raft.ts';
 import type { Disk } from '#node/shard/ports.ts';
 import { newestSnapshot } from '#node/shard/restore.ts';
 import type { SimClock } from './clock.ts';
+import { copyOf } from './copies.ts';
 import { SimDiskError } from './disk-error.ts';
 import { SimSnapshotFiles } from './snapshots.ts';
 import type { World } from './world.ts';
@@ -315,7 +316,7 @@ export class SimDisk implements Disk {
     const dropped = this.entries.splice(from - 1 - this.base.index);
     for (const entry of entries) {
       invariant(entry.index === this.lastIndex + 1, 'the log on disk has no gaps');
-      this.entries.push({ ...entry, payload: entry.payload.slice() });
+      this.entries.push({ ...entry, payload: copyOf(entry.payload) });
     }
     const unmarked = { from, dropped };
     this.#unmarked = unmarked;
