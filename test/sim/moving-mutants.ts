@@ -87,4 +87,52 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
     'if (table < first || table > last) continue;\n      heard.writes++;',
     'if (table < first || table > last) continue;',
   ),
+  {
+    name: 'moves: two moves of one slot leave at a time',
+    moves: true,
+    // a goal for another shard begins its move beside the one under way, and the log takes both
+    patches: [
+      { file: LEDGER, find: ' || this.#isLeaving(first, last)', replace: '' },
+      {
+        file: MOVES,
+        find: '    this.#goal = goal;\n',
+        replace: `this.#goal = goal;
+          if (this.#departure?.holdsAll && this.#departure.order.to !== goal[0].shard &&
+              this.#departure.order.first === this.#nextSlice()?.first) {
+            this.beside = this.#departure;
+            this.#departure = null;
+          }`,
+      },
+      {
+        file: MOVES,
+        find: 'if (number === this.#departure?.number) return;',
+        replace: `if (number === this.#departure?.number) return;
+          if (number === this.beside?.number) return this.beside.run(nowMs);`,
+      },
+      {
+        file: MOVES,
+        find: '      this.#ended(frame.number);\n',
+        replace: `this.#ended(frame.number);
+          } else if (frame.number === this.beside?.number) { this.beside.heard(frame, nowMs);`,
+      },
+    ],
+  },
+  mutant(
+    'two moves of one slot come at a time',
+    LEDGER,
+    'if (other.first <= last && first <= other.last) return;',
+    'if (other.from === from && other.number === number) return;',
+  ),
+  mutant(
+    "a shard's name is used again",
+    'src/operator/topology/shards.ts',
+    '[...records.formed, ...records.retired].map',
+    'records.formed.map',
+  ),
+  mutant(
+    'the digest of a large value outlasts a change of it',
+    'src/node/keyspace/digest.ts',
+    'if (this.#values.size > 0) this.forgetValue(slot, hash);',
+    '',
+  ),
 ];

@@ -10,7 +10,14 @@ import { bookkeeper, counter, Crew, hoarder, rivals, timekeeper, workshop } from
 import { flusher } from './flusher.ts';
 import type { Kind, SimMember } from './member.ts';
 import { MOMENTS, MovingMoments } from './moving-moments.ts';
-import { answerLate, decideSlowly, tellTheWrongOne } from './moving-scenarios.ts';
+import {
+  answerLate,
+  decideSlowly,
+  giveTwice,
+  offerAgain,
+  shrinkAndGrow,
+  tellTheWrongOne,
+} from './moving-scenarios.ts';
 import { NO_OBSERVER } from './observer.ts';
 import { Owners } from './owners.ts';
 import type { RunResult } from './run.ts';
@@ -48,6 +55,8 @@ interface Profile {
   readonly isLarge: boolean;
   /** Most of what goes wrong does so when a move is about to end. */
   readonly isAimed: boolean;
+  /** It begins with an order that crosses an earlier one. */
+  readonly isCrossed: boolean;
 }
 
 function one<T>(random: Prng, of: readonly T[]): T {
@@ -74,6 +83,7 @@ function drawProfile(seed: number): Profile {
     isLarge,
     // by the seed alone: all others do what they did before there were such
     isAimed: seed % 3 === 1,
+    isCrossed: seed % 12 === 9,
   };
 }
 
@@ -88,6 +98,8 @@ class MovingRun {
   readonly #slots: number[] = [];
   /** Those that clients write to all the time. */
   #counted: readonly number[] = [];
+  /** Those with lists, which show what is applied twice. */
+  #listed: readonly number[] = [];
   /** Those whose keys expire, or are watched. */
   #delicate: readonly number[] = [];
   /** The last range that was ordered to move, and where it was. */
@@ -138,6 +150,7 @@ class MovingRun {
     this.#employ();
     this.#look();
     if (this.#profile.isAimed) this.#aim();
+    if (this.#profile.isCrossed) this.#cross();
     for (let step = 0; step < STEPS; step++) {
       this.#order();
       cluster.pass(random.below(200));
@@ -168,6 +181,16 @@ class MovingRun {
     }
   }
 
+  #cross(): void {
+    const { cluster, moments } = this;
+    const { random } = cluster.world;
+    cluster.pass(50);
+    const slot = one(random, this.#listed);
+    if (random.chance(0.3)) shrinkAndGrow(cluster, slot);
+    else if (cluster.shards.length > 2 || this.#profile.isCalm) giveTwice(cluster, moments, slot);
+    else offerAgain(cluster, moments, slot);
+  }
+
   #employ(): void {
     const { crew } = this;
     const { flushes, wallErrorMs, isLarge, isAimed } = this.#profile;
@@ -179,7 +202,7 @@ class MovingRun {
       return slots;
     };
     this.#counted = join(6, 'counter', (key) => counter(crew, key, 10));
-    join(3, 'book', (key) => bookkeeper(crew, key));
+    this.#listed = join(3, 'book', (key) => bookkeeper(crew, key));
     const timed = join(3, 'time', (key) => timekeeper(crew, key, 2 * wallErrorMs + 150));
     this.#delicate = timed;
     if (isLarge) join(2, 'counter', (key) => hoarder(crew, key));

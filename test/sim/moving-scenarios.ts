@@ -2,6 +2,10 @@
  * Faults in a certain order while slots move: short schedules that single faults would seldom make, each aimed at one
  * rule. Nothing else fails meanwhile, and everybody runs and hears the others at the end.
  */
+import { invariant } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import type { BootstrapRecord } from '#operator/nodeclient/wire.ts';
+import { planShards } from '#operator/topology/shards.ts';
 import type { SimCluster } from './cluster.ts';
 import type { SimMember } from './member.ts';
 import type { MovingMoments } from './moving-moments.ts';
@@ -11,6 +15,8 @@ const STANDS_MS = 2500;
 /** Writes are held back for 2 s at most. */
 const LATE_MS = [1950, 2200] as const;
 const PATIENCE_MS = 1000;
+/** What has not happened by then never does. */
+const NEVER_MS = 30_000;
 
 /**
  * A key whose time ends while it is decided who has it does not come back, though the clock of the target may be late;
@@ -89,6 +95,95 @@ export function tellTheWrongOne(
   network.heal();
   for (const heir of heirs) heir.hearsGossip = true;
   if (first.member === null) source.start(first);
+}
+
+/** A slot goes to one shard at a time: the source is told of another target while the first one has all its keys. */
+export function giveTwice(
+  { shards, world }: SimCluster,
+  moments: MovingMoments,
+  slot: number,
+): void {
+  const source = shards.find((shard) => owns(shard, slot));
+  if (source === undefined) return;
+  const [one, other = one] = shards.filter((shard) => shard !== source);
+  moments.lose('prepared');
+  for (const target of [one, other]) {
+    give(source, target, slot, slot);
+    world.runUntil(world.nowMs + 100);
+  }
+  moments.disarm();
+  world.runUntil(world.nowMs + 300);
+}
+
+/**
+ * A slot comes by one move at a time: the primary of the source ends when the target has all keys, and the next one
+ * offers the slot again before the target has heard that the first move is off.
+ */
+export function offerAgain(
+  { shards, world }: SimCluster,
+  moments: MovingMoments,
+  slot: number,
+): void {
+  const source = shards.find((shard) => owns(shard, slot));
+  if (source === undefined) return;
+  const [target] = shards.filter((shard) => shard !== source);
+  moments.lose('verdict');
+  moments.arm('prepare', ({ place }) => {
+    source.crash(place, false);
+    source.start(place);
+  });
+  world.runWhile(() => {
+    give(source, target, slot, slot);
+    return false;
+  }, PATIENCE_MS);
+  moments.disarm();
+}
+
+/** The last shard is emptied and taken away. One that comes after it, named as the operator does, is given `slot`. */
+export function shrinkAndGrow(cluster: SimCluster, slot: number): void {
+  const { shards, world } = cluster;
+  const [heir] = shards;
+  const leaving = shards[shards.length - 1];
+  const hasRetired = world.runWhile(() => {
+    give(leaving, heir, 0, SLOT_COUNT - 1);
+    const { primary } = leaving;
+    if (primary !== undefined) leaving.ask(primary, ({ slotMoves }) => void slotMoves.retire());
+    return primary?.member?.ownership.retired === true;
+  }, NEVER_MS);
+  invariant(hasRetired, 'a shard gives all slots away, and retires');
+  cluster.pass(100);
+  const added = planShards(shards.length, {
+    formed: shards.slice(0, -1).map(recordOf),
+    retired: [recordOf(leaving)],
+    retiring: new Set(),
+    held: [],
+    isAdopted: false,
+  }).find((shard) => shard.added);
+  invariant(added !== undefined, 'a shard is added');
+  const newcomer = cluster.replace(leaving, added.name);
+  const hasCome = world.runWhile(() => {
+    for (const shard of shards) if (shard !== newcomer) give(shard, newcomer, slot, slot);
+    return owns(newcomer, slot);
+  }, NEVER_MS);
+  invariant(hasCome, 'a new shard is given slots');
+}
+
+function recordOf({ name, options }: SimShard): BootstrapRecord {
+  return {
+    clusterId: 'c',
+    shard: name,
+    createdAt: '',
+    voters: [],
+    slots: options.part?.slots ?? [],
+  };
+}
+
+function give(from: SimShard, to: SimShard, first: number, last: number): void {
+  from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [[first, last]] }]);
+}
+
+function owns({ primary }: SimShard, slot: number): boolean {
+  return primary?.member?.ownership.owns(slot) === true;
 }
 
 function heirsOf({ members }: SimShard, primary: SimMember): SimMember[] {
