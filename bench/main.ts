@@ -14,6 +14,7 @@ import { forwarding } from './groups/forwarding.ts';
 import type { Group, Settings } from './groups/group.ts';
 import { large } from './groups/large.ts';
 import { memory } from './groups/memory.ts';
+import { moves } from './groups/moves.ts';
 import { profile } from './groups/profile.ts';
 import { pubsub } from './groups/pubsub.ts';
 import { replica } from './groups/replica.ts';
@@ -41,6 +42,7 @@ const GROUPS: readonly Group[] = [
   large,
   snapshots,
   backups,
+  moves,
   profile,
   failover,
   soak,
