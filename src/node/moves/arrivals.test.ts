@@ -46,3 +46,14 @@ test('what is prepared waits for the word of its source, for ever', () => {
   arrivals.heard({ type: 'verdict', ...NAME, released: true }, 3_600_000);
   expect(proposed).toEqual([{ op: 'own', ...NAME }]);
 });
+
+test('pieces that are far ahead take no room from those whose turn is near', () => {
+  const { host, apply } = testHost(true);
+  let proposed = 0;
+  const arrivals = new Arrivals({ ...host, proposePiece: () => ++proposed });
+  apply(IMPORT);
+  for (let piece = 1000; piece > 0; piece--) {
+    arrivals.heard({ type: 'piece', ...NAME, piece, isWhole: true, bytes: new Uint8Array(1) }, 0);
+  }
+  expect(proposed).toBe(256);
+});

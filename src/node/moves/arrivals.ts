@@ -14,7 +14,7 @@ const QUIET_MS = 500;
 /** The source is gone: keys of which not all are here are given up, since no snapshot is made while they lie aside. */
 const LONGEST_SILENCE_MS = 30_000;
 
-/** Pieces that came before their turn, as when one before them was lost, are kept up to this number. */
+/** Pieces that came before their turn, as when one before them was lost, are kept when they are among the next so many. */
 const MOST_EARLY = 256;
 
 /** What this primary has done about a move and the log does not say. */
@@ -167,8 +167,7 @@ export class Arrivals {
     // it is sent again from the last that was committed
     if (piece <= coming.pieces) progress.told = -1;
     const { early } = progress;
-    const isNext = piece === progress.proposed + 1;
-    if (piece <= progress.proposed || (!isNext && early.size >= MOST_EARLY)) return;
+    if (piece <= progress.proposed || piece > progress.proposed + MOST_EARLY) return;
     early.set(piece, encodePiece({ from, number, piece, isWhole, bytes }));
     for (let next = early.get(progress.proposed + 1); next !== undefined; ) {
       if (this.#host.proposePiece(next) === 0) return;
