@@ -129,10 +129,4 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
     '[...records.formed, ...records.retired].map',
     'records.formed.map',
   ),
-  mutant(
-    'the digest of a large value outlasts a change of it',
-    'src/node/keyspace/digest.ts',
-    'if (this.#values.size > 0) this.forgetValue(slot, hash);',
-    '',
-  ),
 ];

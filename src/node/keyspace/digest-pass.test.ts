@@ -35,6 +35,14 @@ test.each(LARGE_TYPES)('a large %s is digested in steps, and once while others c
   expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
 });
 
+test('the digest of a large value does not outlast a change of it', () => {
+  const driver = new Driver('primary');
+  makeLarge(driver, 'large', 'hash', ELEMENTS);
+  stepsOfPass(driver);
+  driver.hashSet('large', 'e0', 'other');
+  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+});
+
 test('a pass ends though what it is at changes all the time', () => {
   const driver = new Driver('primary');
   makeLarge(driver, 'large', 'hash', ELEMENTS);

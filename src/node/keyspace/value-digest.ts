@@ -1,4 +1,4 @@
-/** The digest of one large value (content-digest.ts), made in steps. It is good for as long as the key does not change. */
+/** The digest of one large value (content-digest.ts), made in steps. It is good until the key changes. */
 import { unreachable } from '#base/invariant.ts';
 import { ANY_CONSUMER } from '#node/data/pending-entries.ts';
 import { LOWEST, StreamId } from '#node/data/stream-id.ts';

@@ -14,7 +14,7 @@ const QUIET_MS = 500;
 /** The source is gone: keys of which not all are here are given up, since no snapshot is made while they lie aside. */
 const LONGEST_SILENCE_MS = 30_000;
 
-/** Pieces that came before their turn, as when one before them was lost, are kept when they are among the next so many. */
+/** Pieces that came before their turn, as when one before them was lost, are kept: of the next so many. */
 const MOST_EARLY = 256;
 
 /** What this primary has done about a move and the log does not say. */
