@@ -4,13 +4,20 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defineConfig } from 'rolldown';
+import type { BuildOptions, Plugin } from 'rolldown';
+import { withPlainFields } from './src/build/plain-fields.ts';
+
+/** Shares no file with others: what comes from another module is looked up at each use, and is no constant to V8. */
+const MEMBER = 'node/main';
+
+/** What each command goes through. */
+const HOT_ROOMS =
+  /\/src\/(?:base|node\/(?:commands|data|keyspace|lua|raft|resp|session|shard|snapshot))\/.*\.ts$/;
 
 /** Files that keep their place, because something finds them or their neighbours by it. */
 const PROGRAMS = [
   'backup/main',
   'cli/main',
-  'node/main',
   'node/admin/probe-worker',
   'node/porters/porter-worker',
   'node/pulse/pulse-worker',
@@ -40,33 +47,49 @@ function escape(unit: string): string {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
-export default defineConfig({
-  input: Object.fromEntries(
-    [...PROGRAMS, ...BEFORE_PACKAGES].map((name) => [name, `src/${name}.ts`]),
-  ),
-  platform: 'node',
-  external: /^[^.#/]/,
-  output: { dir: 'dist', cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
-  plugins: [
+/** V8 keeps the text of a program for good, with two bytes for each character if one of them needs them. */
+const narrowText: Plugin = {
+  name: 'one byte for each character',
+  generateBundle(_, bundle) {
+    for (const file of Object.values(bundle)) {
+      if (file.type === 'chunk') file.code = file.code.replace(/[^\0-\x7f]/g, escape);
+    }
+  },
+};
+
+const plainFields: Plugin = {
+  name: 'plain fields',
+  transform: { filter: { id: HOT_ROOMS }, handler: (code, id) => withPlainFields(id, code) },
+};
+
+const assets: Plugin = {
+  name: 'assets',
+  generateBundle() {
+    for (const fileName of ASSETS) {
+      const source = readFileSync(join(import.meta.dirname, 'src', fileName));
+      this.emitFile({ type: 'asset', fileName, source });
+    }
+    const source = `${JSON.stringify(PACKAGE, null, 2)}\n`;
+    this.emitFile({ type: 'asset', fileName: 'package.json', source });
+  },
+};
+
+/** The builds that write all programs into the folder `dir`, to be run in this order. */
+export function buildsInto(dir: string): BuildOptions[] {
+  const of = (names: readonly string[]): BuildOptions => ({
+    input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
+    cwd: import.meta.dirname,
+    platform: 'node',
+    external: /^[^.#/]/,
+  });
+  return [
     {
-      // V8 keeps the text of a program for good, with two bytes for each character if one of them needs them
-      name: 'one byte for each character',
-      generateBundle(_, bundle) {
-        for (const file of Object.values(bundle)) {
-          if (file.type === 'chunk') file.code = file.code.replace(/[^\0-\x7f]/g, escape);
-        }
-      },
+      ...of([...PROGRAMS, ...BEFORE_PACKAGES]),
+      output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
+      plugins: [plainFields, narrowText, assets],
     },
-    {
-      name: 'assets',
-      generateBundle() {
-        for (const fileName of ASSETS) {
-          const source = readFileSync(join(import.meta.dirname, 'src', fileName));
-          this.emitFile({ type: 'asset', fileName, source });
-        }
-        const source = `${JSON.stringify(PACKAGE, null, 2)}\n`;
-        this.emitFile({ type: 'asset', fileName: 'package.json', source });
-      },
-    },
-  ],
-});
+    { ...of([MEMBER]), output: { dir, comments: false }, plugins: [plainFields, narrowText] },
+  ];
+}
+
+export default buildsInto('dist');

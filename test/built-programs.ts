@@ -5,7 +5,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
-import config from '../rolldown.config.ts';
+import { buildsInto } from '../rolldown.config.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -20,8 +20,7 @@ export async function setup(): Promise<(() => void) | undefined> {
   const folder = mkdtempSync(join(caches, 'test-'));
   cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
   const programs = join(folder, 'dist');
-  const [output] = [config.output].flat();
-  await build({ ...config, cwd: ROOT, output: { ...output, dir: programs } });
+  for (const options of buildsInto(programs)) await build(options);
   process.env['HOLDFAST_PROGRAMS'] = programs;
   process.env['NODE_COMPILE_CACHE'] = join(folder, 'compiled');
   return () => rmSync(folder, { recursive: true, force: true });

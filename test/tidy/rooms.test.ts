@@ -213,6 +213,7 @@ const ROOMS: Record<string, Room> = {
     pure: true,
     may: ['#base', '#operator/api', '#operator/kube/object.ts', '#operator/resources/names.ts'],
   },
+  'src/build': { pure: false, may: ['rolldown'] },
   'src/alerts': { pure: true, may: [] },
   'src/dashboards': { pure: true, may: ['#base'] },
   'src/operator/main.ts': {

@@ -1,0 +1,51 @@
+import { runInNewContext } from 'node:vm';
+import { transformSync } from 'rolldown/utils';
+import { expect, test } from 'vitest';
+import { withPlainFields } from './plain-fields.ts';
+
+function resultOf(code: string): unknown {
+  return runInNewContext(transformSync('one.ts', code).code);
+}
+
+test.for([
+  [
+    'a class and its base have fields of one name',
+    `class Base { #n: number; constructor() { this.#n = 1; } get low() { return this.#n; } }
+     class Top extends Base { #n = 20; get sum() { return this.#n + this.low; } }
+     new Top().sum`,
+    21,
+  ],
+  [
+    'a class within another has its own fields and those around it',
+    `class Outer { #a = 1; #b = 2; inner() {
+       return new (class { #a = 30; sum(outer: Outer) { return this.#a + outer.#b; } })().sum(this) + this.#a; } }
+     new Outer().inner()`,
+    33,
+  ],
+  [
+    'methods, accessors and what is static, behind wide characters',
+    `// → 😀
+     class One { static #n = 2; get #twice() { return One.#n * 2; } #add(n: number) { return this.#twice + n; }
+       run() { return '#add ' + this.#add(1); } }
+     new One().run()`,
+    '#add 5',
+  ],
+  [
+    'a field that nobody sets, and the question for one',
+    `class One { #later: number | undefined; #is = true; run() { return [this.#later, #is in this, #is in {}].join(); } }
+     new One().run()`,
+    ',true,false',
+  ],
+] as const)('a program does what it did: %s', ([, code, expected]) => {
+  expect(resultOf(code)).toBe(expected);
+  expect(resultOf(withPlainFields('one.ts', code))).toBe(expected);
+});
+
+test('no field is there before its first value', () => {
+  const code = 'class One {readonly a: number;#b: string;#c = 1;}';
+  expect(withPlainFields('one.ts', code)).toBe('class One {c$One = 1;}');
+});
+
+test('what is no TypeScript is refused by its name', () => {
+  expect(() => withPlainFields('one.ts', 'class {')).toThrow(/^one\.ts: /);
+});
