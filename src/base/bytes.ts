@@ -124,7 +124,11 @@ export class ByteWriter {
   /** Makes room for `count` more bytes. */
   reserve(count: number): void {
     const need = this.length + count;
-    if (need <= this.bytes.length) return;
+    if (need > this.bytes.length) this.#grow(need);
+  }
+
+  /** Apart from {@link reserve}, which is inlined wherever something is written. */
+  #grow(need: number): void {
     let capacity = Math.max(this.bytes.length * 2, 64);
     while (capacity < need) capacity *= 2;
     const grown = new Uint8Array(capacity);

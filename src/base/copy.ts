@@ -17,24 +17,22 @@ export function copyBytes(
   from: number,
   count: number,
 ): void {
+  if (count < 8) {
+    for (let i = 0; i < count; i++) toView.setInt8(to + i, fromView.getInt8(from + i));
+    return;
+  }
   if (count >= LONG_BYTES) {
     copyLong(toView, to, fromView, from, count);
     return;
   }
-  const whole = count & ~7;
-  for (let i = 0; i < whole; i += 8) {
-    toView.setBigUint64(to + i, fromView.getBigUint64(from + i, true), true);
+  // The last eight bytes stand for whatever the steps leave; they are read before a step can write over them.
+  // `| 0` spares the check for an overflow.
+  const last = count - 8;
+  const tail = fromView.getBigUint64((from + last) | 0, true);
+  for (let i = 0; i < last; i += 8) {
+    toView.setBigUint64((to + i) | 0, fromView.getBigUint64((from + i) | 0, true), true);
   }
-  let at = whole;
-  if ((count & 4) !== 0) {
-    toView.setInt32(to + at, fromView.getInt32(from + at, true), true);
-    at += 4;
-  }
-  if ((count & 2) !== 0) {
-    toView.setInt16(to + at, fromView.getInt16(from + at, true), true);
-    at += 2;
-  }
-  if ((count & 1) !== 0) toView.setInt8(to + at, fromView.getInt8(from + at));
+  toView.setBigUint64((to + last) | 0, tail, true);
 }
 
 function copyLong(
@@ -89,7 +87,10 @@ let oldestView = lastView;
 /** A DataView of the same bytes as `bytes`; the one made before if that was lately. */
 export function viewOf(bytes: Uint8Array): DataView {
   if (bytes === lastBytes) return lastView;
-  if (bytes === olderBytes) return olderView;
+  return bytes === olderBytes ? olderView : rareViewOf(bytes);
+}
+
+function rareViewOf(bytes: Uint8Array): DataView {
   if (bytes === oldestBytes) return oldestView;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.byteLength > LARGEST_REMEMBERED_BYTES) return view;

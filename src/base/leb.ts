@@ -39,7 +39,7 @@ export function writeLeb(bytes: Uint8Array, at: number, value: number): number {
   let to = at;
   let rest = value;
   while (rest > 0x7f) {
-    bytes[to++] = (rest % 0x80) | 0x80;
+    bytes[to++] = (rest & 0x7f) | 0x80;
     rest = Math.floor(rest / 0x80);
   }
   bytes[to++] = rest;

@@ -54,6 +54,9 @@ const ABOUT_ALL_CLIENTS: ReadonlySet<string> = new Set([
 ]);
 const GROUPS_OF_PRIMARY: ReadonlySet<string> = new Set(['pubsub', 'scripting', 'transactions']);
 
+/** No request has more arguments; unlike Infinity it is a small integer. */
+const ANY_COUNT = 0x7fff_ffff;
+
 /** Complexities of commands that do no more than they have arguments for. */
 const BOUNDED = /^O\(1\)|^O\(N\), N = keys\b/;
 
@@ -163,7 +166,7 @@ export class CommandEntry {
     this.keyAccess = isPlain ? accessOf(key.flags) : -1;
     this.run = spec.run;
     this.#fewestArguments = Math.abs(spec.arity);
-    this.#mostArguments = spec.arity < 0 ? Infinity : spec.arity;
+    this.#mostArguments = spec.arity < 0 ? ANY_COUNT : spec.arity;
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandEntry(sub, this, nextId));
     this.#subcommandNames =
       this.subcommands.length === 0 ? null : new CommandNames(this.subcommands);

@@ -2,10 +2,17 @@
  * Things with a command's name, found by the bytes that a client sent, case folded: an open-addressing table
  * over all names of one level.
  */
+import { fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 
+interface Slot<T> {
+  /** As bytes: to read a character of a string means to find out each time how V8 keeps it. */
+  readonly name: Uint8Array;
+  readonly named: T;
+}
+
 export class CommandNames<T extends { readonly name: string }> {
-  readonly #slots: (T | undefined)[];
+  readonly #slots: (Slot<T> | undefined)[];
   readonly #mask: number;
 
   constructor(named: readonly T[]) {
@@ -27,7 +34,7 @@ export class CommandNames<T extends { readonly name: string }> {
       const one = slots[slot];
       if (one === undefined) return undefined;
       const { name } = one;
-      if (name.length === length && sameName(name, bytes, start)) return one;
+      if (name.length === length && sameName(name, bytes, start)) return one.named;
     }
   }
 
@@ -37,9 +44,9 @@ export class CommandNames<T extends { readonly name: string }> {
     const middle = name.charCodeAt(length >> 1);
     let slot = hashOf(length, name.charCodeAt(0), middle, name.charCodeAt(length - 1)) & this.#mask;
     for (; this.#slots[slot] !== undefined; slot = (slot + 1) & this.#mask) {
-      invariant(this.#slots[slot]?.name !== name, `command ${name} is declared once`);
+      invariant(this.#slots[slot]?.named.name !== name, `command ${name} is declared once`);
     }
-    this.#slots[slot] = one;
+    this.#slots[slot] = { name: fromLatin1(name), named: one };
   }
 }
 
@@ -49,11 +56,11 @@ function hashOf(length: number, first: number, middle: number, last: number): nu
   return mixed ^ (mixed >>> 7);
 }
 
-function sameName(name: string, bytes: Uint8Array, start: number): boolean {
+function sameName(name: Uint8Array, bytes: Uint8Array, start: number): boolean {
   for (let i = 0; i < name.length; i++) {
     let byte = bytes[start + i];
     if (byte >= 0x41 && byte <= 0x5a) byte += 0x20;
-    if (byte !== name.charCodeAt(i)) return false;
+    if (byte !== name[i]) return false;
   }
   return true;
 }

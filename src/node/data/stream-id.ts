@@ -30,9 +30,10 @@ export class StreamId {
   set(ms: number, sequence: number): void {
     const { view } = this;
     view.setUint32(0, Math.floor(ms / WORD));
-    view.setUint32(4, ms % WORD);
+    // a word takes the lowest 32 bits
+    view.setUint32(4, ms);
     view.setUint32(8, Math.floor(sequence / WORD));
-    view.setUint32(12, sequence % WORD);
+    view.setUint32(12, sequence);
   }
 
   /** As {@link set}, of the two numbers in an array. */
@@ -62,18 +63,14 @@ export class StreamId {
   /** The 16 bytes at `at` of a view. */
   readFrom(from: DataView, at: number): void {
     const { view } = this;
-    view.setInt32(0, from.getInt32(at));
-    view.setInt32(4, from.getInt32(at + 4));
-    view.setInt32(8, from.getInt32(at + 8));
-    view.setInt32(12, from.getInt32(at + 12));
+    view.setBigUint64(0, from.getBigUint64(at, true), true);
+    view.setBigUint64(8, from.getBigUint64(at + 8, true), true);
   }
 
   writeTo(to: DataView, at: number): void {
     const { view } = this;
-    to.setInt32(at, view.getInt32(0));
-    to.setInt32(at + 4, view.getInt32(4));
-    to.setInt32(at + 8, view.getInt32(8));
-    to.setInt32(at + 12, view.getInt32(12));
+    to.setBigUint64(at, view.getBigUint64(0, true), true);
+    to.setBigUint64(at + 8, view.getBigUint64(8, true), true);
   }
 
   /** Below, at or above 0 as this one is lower than, equal to or higher than the other. */

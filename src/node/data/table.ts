@@ -71,7 +71,8 @@ export class Table {
     this.#arena = arena;
     this.#words = arena.words;
     this.#segments = new TableSegments(arena);
-    [this.#key0, this.#key1] = hashSeed;
+    this.#key0 = hashSeed[0] | 0;
+    this.#key1 = hashSeed[1] | 0;
   }
 
   /** Makes the 16 bytes at `root` an empty table. */

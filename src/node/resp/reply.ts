@@ -22,6 +22,9 @@ const GREATER = 0x3e;
 const COMMA = 0x2c;
 
 const ZERO = 0x30;
+/** Several bytes as one number, the first one highest. */
+const CR_LF = 0x0d0a;
+const OK_CR = 0x2b4f4b0d;
 
 const INITIAL_BYTES = 256;
 /** A larger buffer is dropped when it has been emptied. */
@@ -101,7 +104,11 @@ export class ReplyWriter {
 
   /** `+OK` */
   ok(): void {
-    this.#ascii('+OK\r\n');
+    if (!this.#reserve(5)) return;
+    const { length } = this;
+    this.#view.setInt32(length, OK_CR);
+    this.#view.setInt8(length + 4, LF);
+    this.length = length + 5;
   }
 
   /** A simple string; `text` is ASCII without line ends. */
@@ -119,7 +126,7 @@ export class ReplyWriter {
 
   /** A 64-bit integer. */
   integer(value: Int64): void {
-    if (this.#reserve(HEADER_BYTES)) this.#header(COLON, value);
+    if (this.#reserve(HEADER_BYTES)) this.#anyHeader(COLON, value);
   }
 
   /** source[start, end) as a bulk string. */
@@ -132,13 +139,18 @@ export class ReplyWriter {
 
   /** The bytes at a position (of the keyspace) as a bulk string. */
   bulkRange(range: ByteRange): void {
-    const { start } = range;
-    const count = range.end - start;
+    this.bulkView(range.view, range.start, range.end - range.start);
+  }
+
+  /** `count` bytes of a view, from `start` on, as a bulk string. */
+  bulkView(source: DataView, start: number, count: number): void {
     if (!this.#reserve(HEADER_BYTES + count)) return;
     this.#header(DOLLAR, count);
-    copyBytes(this.#view, this.length, range.view, start, count);
-    this.length += count;
-    this.#lineEnd();
+    const view = this.#view;
+    const at = this.length;
+    copyBytes(view, at, source, start, count);
+    view.setInt16(at + count, CR_LF);
+    this.length = at + count + 2;
   }
 
   /** The UTF-8 bytes of `text` as a bulk string. */
@@ -299,8 +311,25 @@ export class ReplyWriter {
     if (this.#reserve(HEADER_BYTES)) this.#header(type, count);
   }
 
-  /** `type`, the digits of `value`, a line end; there is room for {@link HEADER_BYTES}. */
-  #header(type: number, value: Int64): void {
+  /** `type`, the digits of `value`, from 0 on, and a line end; there is room for {@link HEADER_BYTES}. */
+  #header(type: number, value: number): void {
+    const view = this.#view;
+    const at = this.length;
+    if (value < 10) {
+      view.setInt32(at, (type << 24) | ((ZERO + value) << 16) | CR_LF);
+      this.length = at + 4;
+    } else if (value < 100) {
+      const tens = (value / 10) | 0;
+      view.setInt8(at, type);
+      view.setInt32(at + 1, ((ZERO + tens) << 24) | ((ZERO + value - tens * 10) << 16) | CR_LF);
+      this.length = at + 5;
+    } else {
+      this.#anyHeader(type, value);
+    }
+  }
+
+  /** The same with any integer. */
+  #anyHeader(type: number, value: Int64): void {
     const { bytes } = this;
     let to = this.length;
     bytes[to++] = type;
