@@ -412,6 +412,20 @@ describe.each([
     expect(echo.opened).toHaveLength(1);
   });
 
+  test('with TLS every byte leaves as it was, in small and large replies', async () => {
+    const echo = new Echo();
+    const files = filesOf(await tlsDirectory());
+    const { port } = await start(echo, { tls: files });
+    const socket = await dialTls(port, { ca: files.current.ca ?? undefined });
+    await echo.until(() => echo.opened.length === 1);
+    const bytes = Uint8Array.from({ length: 100_000 }, (_, i) => i);
+    const expected = Buffer.from(bytes).toString('latin1');
+    const ends = [0, 300, 301, 90_000, 99_000, 100_000];
+    for (let i = 1; i < ends.length; i++) echo.opened[0].send(bytes, ends[i - 1], ends[i]);
+    bytes.fill(0);
+    expect((await readExactly(socket, 100_000)) === expected).toBe(true);
+  });
+
   test('a handshake that does not end is cut off', async () => {
     const echo = new Echo();
     const { port } = await start(echo, {

@@ -30,6 +30,12 @@ const READ_BUFFER_BYTES = 64 * 1024;
 const READ_BUFFER = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
 
+/** Up to here a string is the cheaper copy of bytes for a stream: it needs no memory outside of the heap. */
+const STRING_BYTES = 16 * 1024;
+type Latin1Slice = (this: Uint8Array, start: number, end: number) => string;
+/** Native method of Buffer; works on any Uint8Array, without a Buffer being made of it. */
+const { latin1Slice } = Buffer.prototype as unknown as { readonly latin1Slice: Latin1Slice };
+
 /** What the listener says of a connection. */
 export interface ConnectionIdentity {
   readonly id: number;
@@ -131,7 +137,9 @@ export class Connection implements HeldConnection {
     if (this.#state !== 'open' || end <= start) return;
     this.#stats.outputBytes += end - start;
     if (this.#writer !== null) this.#writer.write(bytes, start, end);
-    else this.#socket.write(Buffer.copyBytesFrom(bytes, start, end - start));
+    else if (end - start > STRING_BYTES)
+      this.#socket.write(Buffer.from(bytes.subarray(start, end)));
+    else this.#socket.write(latin1Slice.call(bytes, start, end), 'latin1');
   }
 
   get fd(): number {

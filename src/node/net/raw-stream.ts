@@ -9,22 +9,23 @@
  * Invariants: bytes that the kernel has not taken yet are copies, or were given; after a write `onDrained` follows
  * when the last of them has been taken, unless the socket is closed.
  */
+import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { discardLarge } from '#base/bytes.ts';
 
 /** The part of a TCP handle that is used. */
 interface Handle {
+  readonly fd: number;
   onread: (this: Handle, arrayBuffer: ArrayBuffer | undefined) => unknown;
   /** What the stream asks before it starts or stops reading. */
   reading: boolean;
   readStart(): number;
   readStop(): number;
   useUserBuffer(buffer: Uint8Array): void;
-  writeLatin1String(request: WriteRequest, text: string): number;
   writeBuffer(request: WriteRequest, bytes: Uint8Array): number;
 }
 
-/** What the kernel is asked with; one that was done at once can be used again. */
+/** What the kernel is asked with. */
 interface WriteRequest {
   oncomplete?: (status: number) => void;
   /** Kept from the garbage collector until it is done. */
@@ -38,13 +39,6 @@ interface StreamBinding {
   readonly kReadBytesOrError: number;
   readonly kLastWriteWasAsync: number;
 }
-
-/** Up to here a string of the bytes is cheaper than a Buffer: the kernel is given it from a buffer on the stack. */
-const STRING_BYTES = 16 * 1024;
-
-type Latin1Slice = (this: Uint8Array, start: number, end: number) => string;
-/** Native method of Buffer; works on any Uint8Array, without a Buffer being made of it. */
-const { latin1Slice } = Buffer.prototype as unknown as { readonly latin1Slice: Latin1Slice };
 
 function findBinding(): StreamBinding | null {
   try {
@@ -62,8 +56,6 @@ function findBinding(): StreamBinding | null {
 }
 
 const binding = findBinding();
-/** A request that nobody waits for. */
-let spare: WriteRequest | null = null;
 
 /** One socket's way around its stream. */
 export class RawStream {
@@ -72,16 +64,16 @@ export class RawStream {
   readonly #binding: StreamBinding;
   readonly #socket: Socket;
   readonly #handle: Handle;
+  /** Good until the socket is destroyed: then it may be that of any file. */
+  readonly #fd: number;
   readonly #onDrained: () => void;
-  readonly #onTaken = (): void => {
-    if (this.pendingBytes === 0 && !this.#socket.destroyed) this.#onDrained();
-  };
 
   /** Use {@link RawStream.of}. */
   private constructor(found: StreamBinding, socket: Socket, handle: Handle, onDrained: () => void) {
     this.#binding = found;
     this.#socket = socket;
     this.#handle = handle;
+    this.#fd = handle.fd;
     this.#onDrained = onDrained;
   }
 
@@ -95,7 +87,7 @@ export class RawStream {
     const handle = (socket as unknown as { _handle?: Partial<Handle> | null })._handle;
     if (binding === null || !handle) return null;
     const complete =
-      typeof handle.writeLatin1String === 'function' &&
+      typeof handle.fd === 'number' &&
       typeof handle.writeBuffer === 'function' &&
       typeof handle.useUserBuffer === 'function' &&
       typeof handle.readStart === 'function' &&
@@ -150,29 +142,31 @@ export class RawStream {
     return false;
   }
 
-  /** Sends bytes[start, end), which may be changed afterwards. */
+  /** Sends bytes[start, end), which may be changed afterwards. Not with TLS: they go out as they are. */
   write(bytes: Uint8Array, start: number, end: number): void {
-    if (end - start > STRING_BYTES) {
-      const copy = new Uint8Array(bytes.subarray(start, end));
-      const onTaken = (): void => {
-        discardLarge(copy);
-        this.#onTaken();
-      };
-      if (this.give(copy, onTaken)) discardLarge(copy);
-      return;
+    const socket = this.#socket;
+    if (socket.destroyed) return;
+    const isFirst = this.pendingBytes === 0 && socket.writableLength === 0;
+    const rest = isFirst ? start + this.#offer(bytes, start, end) : start;
+    if (rest < end) this.#queue(new Uint8Array(bytes.subarray(rest, end)));
+  }
+
+  /** How many of the bytes the kernel takes at once, from where they lie. */
+  #offer(bytes: Uint8Array, start: number, end: number): number {
+    try {
+      return writeSync(this.#fd, bytes, start, end - start);
+    } catch {
+      // it has no room; any other error comes again with the write that follows
+      return 0;
     }
-    const found = this.#binding;
-    const request = spare ?? new found.WriteWrap();
-    spare = null;
-    const text = latin1Slice.call(bytes, start, end);
-    const status = this.#handle.writeLatin1String(request, text);
-    if (status !== 0) {
-      this.#socket.destroy();
-    } else if (found.streamBaseState[found.kLastWriteWasAsync] === 0) {
-      spare = request;
-    } else {
-      this.#await(request, end - start, this.#onTaken);
-    }
+  }
+
+  #queue(copy: Uint8Array<ArrayBuffer>): void {
+    const onTaken = (): void => {
+      discardLarge(copy);
+      if (this.pendingBytes === 0 && !this.#socket.destroyed) this.#onDrained();
+    };
+    if (this.give(copy, onTaken)) discardLarge(copy);
   }
 
   /** The kernel has not taken all of the bytes; the event loop goes on with them. */
