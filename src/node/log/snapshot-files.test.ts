@@ -136,16 +136,17 @@ test('bytes wait in memory while the disk is slow, and are counted', async () =>
   disk.eager = false;
   const sink = snapshots.create(1, 1);
   const bytes = content(3, FRAME_CONTENT_BYTES);
-  for (let i = 1; i <= 5; i++) {
+  for (let i = 1; i <= 37; i++) {
     sink.write(bytes);
     expect(sink.pendingBytes).toBe(i * FRAME_CONTENT_BYTES);
   }
   // what does not fill a frame waits for more: nobody may wait for that to be written
   sink.write(bytes.subarray(0, 1000));
-  for (let left = 5; left > 0; left--) {
+  // a write takes sixteen frames
+  for (const left of [37, 21, 5]) {
     expect(sink.pendingBytes).toBe(left * FRAME_CONTENT_BYTES);
     // space and file come before the first frame
-    for (let steps = left === 5 ? 3 : 1; steps > 0; steps--) {
+    for (let steps = left === 37 ? 3 : 1; steps > 0; steps--) {
       disk.step();
       await settle();
     }
@@ -153,7 +154,7 @@ test('bytes wait in memory while the disk is slow, and are counted', async () =>
   expect(sink.pendingBytes).toBe(0);
   disk.eager = true;
   expect(await published(sink)).toBeNull();
-  expect(snapshots.read(1, 5 * FRAME_CONTENT_BYTES, 2000)).toEqual(bytes.slice(0, 1000));
+  expect(snapshots.read(1, 37 * FRAME_CONTENT_BYTES, 2000)).toEqual(bytes.slice(0, 1000));
 });
 
 test('an error at any step costs the file in the making and nothing else', async () => {
@@ -181,8 +182,8 @@ test('an error at any step costs the file in the making and nothing else', async
     expect(disk.list(DIRECTORY)).toHaveLength(listed.length);
     expect(open(disk).files.map(({ index }) => index)).toEqual(listed);
   }
-  // space, create, the frames, sync and space on the way, the header, sync, rename, directory
-  expect(steps).toBe(2 + 66 + 2 + 4);
+  // space, create, five writes of frames, sync and space on the way, the header, sync, rename, directory
+  expect(steps).toBe(2 + 5 + 2 + 4);
 });
 
 test('a disk that fills up costs the snapshot, tells when it is published, and gives the space back', async () => {

@@ -24,6 +24,8 @@ import {
 
 /** After this many bytes the file is synced, so that the log never waits behind more, and free space is looked at. */
 const SYNC_BYTES = 4 << 20;
+/** Frames in one write. Each write takes a turn of the event loop, of which a busy member has some hundred a second. */
+const RUN_FRAMES = 16;
 /** Buffers of frames that are kept to be used again: as many as wait at most when a keyspace is walked. */
 const SPARE_FRAMES = 64;
 
@@ -54,6 +56,8 @@ export class FrameSink implements SnapshotSink {
   /** Whole frames that wait to be written, oldest first. */
   readonly #waiting: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
+  /** Where frames stand one behind the other while they are written. */
+  #run = new Uint8Array(0);
   #contentBytes = 0;
   #unsynced = 0;
   /** Resolves when the sink is done with its file, one way or the other; rejects with what `done` throws. */
@@ -156,14 +160,15 @@ export class FrameSink implements SnapshotSink {
   async #writeFrames(file: number): Promise<boolean> {
     for (let number = 0; ; ) {
       if (this.#state === 'abandoned') return false;
-      const frame = this.#waiting[0];
-      if (frame !== undefined) {
-        await this.#writeFrame(file, frame, number++);
-        this.#waiting.shift();
-        if (this.#spare.length < SPARE_FRAMES) this.#spare.push(frame);
+      if (this.#waiting.length > 0) {
+        const frames = this.#waiting.slice(0, RUN_FRAMES);
+        await this.#writeRun(file, frames, number);
+        number += frames.length;
+        this.#waiting.splice(0, frames.length);
+        if (this.#spare.length < SPARE_FRAMES) this.#spare.push(...frames);
       } else if (this.#state === 'publishing') {
         if (this.#filled > FRAME_CHECK_BYTES) {
-          await this.#writeFrame(file, this.#frame.subarray(0, this.#filled), number);
+          await this.#writeRun(file, [this.#frame.subarray(0, this.#filled)], number);
         }
         return true;
       } else {
@@ -174,11 +179,19 @@ export class FrameSink implements SnapshotSink {
     }
   }
 
-  async #writeFrame(file: number, frame: Uint8Array, number: number): Promise<void> {
+  /** Writes frames that follow each other; `first` is the number of the first. */
+  async #writeRun(file: number, frames: readonly Uint8Array[], first: number): Promise<void> {
     const { files } = this.#options;
-    sealFrame(frame, number, this.#protection);
-    await files.writeAsync(file, frame, frame.length, frameAt(number));
-    this.#unsynced += frame.length;
+    const mostBytes = frames.length * FRAME_BYTES;
+    if (this.#run.length < mostBytes) this.#run = new Uint8Array(mostBytes);
+    let length = 0;
+    for (const [at, frame] of frames.entries()) {
+      sealFrame(frame, first + at, this.#protection);
+      this.#run.set(frame, length);
+      length += frame.length;
+    }
+    await files.writeAsync(file, this.#run, length, frameAt(first));
+    this.#unsynced += length;
     if (this.#unsynced < SYNC_BYTES) return;
     this.#unsynced = 0;
     await files.syncAsync(file);
