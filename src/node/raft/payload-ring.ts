@@ -41,7 +41,7 @@ export class PayloadRing {
     const { buffer } = oldest;
     if (buffer !== this.#bytes.buffer) {
       // its own buffer is given back at once: an idle process may not collect garbage for hours
-      const isWhole = oldest.length === buffer.byteLength;
+      const isWhole = oldest.length > 0 && oldest.length === buffer.byteLength;
       if (isWhole && buffer instanceof ArrayBuffer) buffer.transfer(0);
       return;
     }
