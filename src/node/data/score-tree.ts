@@ -24,6 +24,7 @@ import { ScoreTreePath } from './score-tree-path.ts';
 
 /** Where an entry's member begins. */
 const MEMBER = 16;
+const SHORT_ENTRY_WORDS = 9;
 /** For estimates: so many leaves are looked at, and an inner node is taken to have so many children. */
 const MOST_SAMPLED = 128;
 const USUAL_CHILDREN = 34;
@@ -219,6 +220,34 @@ export class ScoreTree {
     this.#place[height] = left;
     this.leaf = node;
     this.index = left;
+  }
+
+  /**
+   * Reads the beginnings of `count` entries from the one gone to on, forwards or back, as {@link Arena.touch} does and
+   * for the same reason: they lie all over the arena.
+   */
+  touchAhead(count: number, reverse: boolean): number {
+    const { words } = this.#arena;
+    const nodes = this.#nodes;
+    let seen = 0;
+    for (let { leaf } = this, left = count; leaf !== 0 && left > 0; ) {
+      const size = nodes.count(leaf);
+      const passed = leaf !== this.leaf ? 0 : reverse ? size - 1 - this.index : this.index;
+      const taken = Math.min(left, size - passed);
+      const ofLeaf = words[leaf >>> CHUNK_SHIFT];
+      const from =
+        ((leaf & UNIT_MASK) << 1) + LEAF_ENTRIES + (reverse ? size - passed - taken : passed);
+      for (let at = from; at < from + taken; at++) {
+        const entry = ofLeaf[at];
+        const chunk = words[entry >>> CHUNK_SHIFT];
+        const first = (entry & UNIT_MASK) << 1;
+        // a short member may end in the next line of the cache
+        seen ^= chunk[first] ^ chunk[Math.min(first + SHORT_ENTRY_WORDS, chunk.length - 1)];
+      }
+      left -= taken;
+      leaf = reverse ? nodes.previous(leaf) : nodes.next(leaf);
+    }
+    return seen;
   }
 
   /** Goes to the next entry; false, and nowhere, when there is none. */

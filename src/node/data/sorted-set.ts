@@ -32,6 +32,8 @@ export class SortedSet {
   /** The member that a reading method went to, and its score; valid until the next change. */
   readonly member = new ByteRange();
   score = Number.NaN;
+  /** Holds what {@link expect} has read, so that no compiler may leave the reading out. */
+  seen = 0;
 
   readonly #arena: Arena;
   readonly #packed: PackedScores;
@@ -146,6 +148,11 @@ export class SortedSet {
       this.#show(this.#tree.entry);
     }
     return true;
+  }
+
+  /** So many members will be read from the one gone to on: brings them into the processor's cache, side by side. */
+  expect(count: number, reverse: boolean): void {
+    if (this.#isSeeking && !this.#openIsPacked) this.seen = this.#tree.touchAhead(count, reverse);
   }
 
   /** Goes to the member after the one that `seek`, `next` or `previous` went to. */

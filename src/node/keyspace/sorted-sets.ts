@@ -57,6 +57,11 @@ export class SortedSets {
     return this.#set.seek(rank);
   }
 
+  /** So many members will be read from here on, upwards or down: they are fetched side by side. Changes nothing. */
+  expect(count: number, reverse: boolean): void {
+    this.#set.expect(count, reverse);
+  }
+
   /** Goes to the next higher member. */
   next(): boolean {
     return this.#set.next();

@@ -107,7 +107,7 @@ export class ReplyWriter {
     if (!this.#reserve(5)) return;
     const { length } = this;
     this.#view.setInt32(length, OK_CR);
-    this.#view.setInt8(length + 4, LF);
+    this.bytes[length + 4] = LF;
     this.length = length + 5;
   }
 
@@ -139,16 +139,13 @@ export class ReplyWriter {
 
   /** The bytes at a position (of the keyspace) as a bulk string. */
   bulkRange(range: ByteRange): void {
-    this.bulkView(range.view, range.start, range.end - range.start);
-  }
-
-  /** `count` bytes of a view, from `start` on, as a bulk string. */
-  bulkView(source: DataView, start: number, count: number): void {
+    const { start } = range;
+    const count = range.end - start;
     if (!this.#reserve(HEADER_BYTES + count)) return;
     this.#header(DOLLAR, count);
     const view = this.#view;
     const at = this.length;
-    copyBytes(view, at, source, start, count);
+    copyBytes(view, at, range.view, start, count);
     view.setInt16(at + count, CR_LF);
     this.length = at + count + 2;
   }

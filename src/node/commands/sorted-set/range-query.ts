@@ -8,6 +8,9 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { type Bounds, MemberBounds, ScoreBounds } from './bounds.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
+/** So many members of a range are fetched at once: they stay in the nearest cache until they are read. */
+const MEMBERS_AHEAD = 128;
+
 /** What the bounds are; `option`: options say so. */
 export type RangeBy = 'rank' | 'score' | 'member' | 'option';
 export type RangeDirection = 'forward' | 'reverse' | 'option';
@@ -163,6 +166,9 @@ export function replyRange(context: CommandContext, by: RangeBy, direction: Rang
   if (count === 0) return;
   sortedSets.seek(query.rank);
   for (let left = count; ; ) {
+    if ((count - left) % MEMBERS_AHEAD === 0) {
+      sortedSets.expect(Math.min(left, MEMBERS_AHEAD), reverse);
+    }
     replyMember(context, withScores);
     if (--left === 0) return;
     if (reverse) sortedSets.previous();
