@@ -59,7 +59,10 @@ const narrowText: Plugin = {
 
 const plainFields: Plugin = {
   name: 'plain fields',
-  transform: { filter: { id: HOT_ROOMS }, handler: (code, id) => withPlainFields(id, code) },
+  transform: {
+    filter: { id: HOT_ROOMS, code: /\bclass\b/ },
+    handler: (code, id) => withPlainFields(id, code),
+  },
 };
 
 const assets: Plugin = {
@@ -80,6 +83,7 @@ export function buildsInto(dir: string): BuildOptions[] {
     input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
     cwd: import.meta.dirname,
     platform: 'node',
+    checks: { bundlerTimings: false },
     external: /^[^.#/]/,
   });
   return [

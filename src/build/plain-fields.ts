@@ -3,7 +3,7 @@
  *
  * A field that is declared without a value holds `undefined` until the constructor gives it one. So for V8 it may hold
  * anything, and it changes: compiled code looks at what it is, at each use. Without the declaration it is a constant of
- * one class, or a small integer. Private fields cannot go undeclared, so they become plain ones, named after their class.
+ * one class, or a small integer. Private fields cannot go undeclared, so they become plain ones, named by class.
  *
  * The type checker has seen to privacy by then. What differs: such fields show in JSON and in `Object.keys`.
  */
