@@ -12,6 +12,7 @@ import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
 import { forwarding } from './groups/forwarding.ts';
 import type { Group, Settings } from './groups/group.ts';
+import { idle } from './groups/idle.ts';
 import { large } from './groups/large.ts';
 import { memory } from './groups/memory.ts';
 import { moves } from './groups/moves.ts';
@@ -35,6 +36,7 @@ const GROUPS: readonly Group[] = [
   replica,
   forwarding,
   pubsub,
+  idle,
   tls,
   memory,
   scaling,

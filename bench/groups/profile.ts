@@ -79,7 +79,7 @@ async function profileOne(
   const [pid] = server.pids();
   const { keys, before: filling } = COMMANDS[command];
   if (filling !== undefined) {
-    await fill(server, [withValue(filling.command, VALUE_BYTES)], filling.count);
+    await fill(server, [withValue(filling.command, VALUE_BYTES)], filling.count, keys);
   }
   const load = {
     port: server.port,

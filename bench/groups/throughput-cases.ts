@@ -141,6 +141,7 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
       count: 20_000,
     },
   },
+  'eval-one': { command: `EVAL ${lua('return 1')} 0`, keys: 1, sized: false },
   'eval-get': {
     command: `EVAL ${READ} 1 key:__rand_int__`,
     keys: KEYS,

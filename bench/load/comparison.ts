@@ -48,7 +48,12 @@ export async function compare(
   const outcomes: Outcome[][] = servers.map(() => []);
   const runs = servers.map((server) => compared.on(server));
   for (const [at, run] of runs.entries()) {
-    await attempt(outcomes[at], async () => await run.prepare());
+    await attempt(outcomes[at], async () => {
+      await run.prepare();
+      // a round that does not count: a compiler takes a second or two of the server's one processor for a new load
+      await run.beforeRound?.(seconds);
+      await run.run(seconds);
+    });
     report(compared, 0, servers[at], outcomes[at].at(-1));
   }
   for (let round = 1; round <= rounds; round++) {

@@ -48,6 +48,7 @@ export function idlePart(profile: CpuProfile): number {
 export function roomOf(url: string, functionName: string): string {
   const [, room] = /\/src\/(base|(?:node|operator)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
   if (room !== undefined) return room === 'base' ? '#base' : `#${room}`;
+  if (url.endsWith('/dist/node/main.js')) return 'all rooms, built into one file';
   if (url.startsWith('node:')) return "Node's own JavaScript";
   if (functionName === '(program)') return 'native code: V8, libuv, the kernel';
   if (functionName === '(garbage collector)') return 'garbage collection';

@@ -5,9 +5,14 @@ export function residentBytes(pid: number): number {
   return parseResident(readFileSync(`/proc/${pid}/status`, 'latin1'));
 }
 
-export function parseResident(status: string): number {
-  const [, kilobytes] = /^VmRSS:\s+(\d+) kB/m.exec(status) ?? [];
-  if (kilobytes === undefined) throw new Error('no VmRSS in /proc/PID/status');
+/** Without the pages of files: those of a program are in memory once, however many processes run it. */
+export function ownBytes(pid: number): number {
+  return parseResident(readFileSync(`/proc/${pid}/status`, 'latin1'), 'RssAnon');
+}
+
+export function parseResident(status: string, name = 'VmRSS'): number {
+  const [, kilobytes] = new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status) ?? [];
+  if (kilobytes === undefined) throw new Error(`no ${name} in /proc/PID/status`);
   return Number(kilobytes) * 1024;
 }
 

@@ -1,0 +1,126 @@
+/** What idle servers take: without clients, and with 10,000 that are silent, subscribed or blocked. */
+import type { Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
+import { ownBytes, residentBytes, settledResidentBytes } from '#bench/measure/process-memory.ts';
+import { dial } from '#bench/servers/dial.ts';
+import { holdfast } from '#bench/servers/holdfast.ts';
+import { inMemory } from '#bench/servers/peers.ts';
+import { request } from '#bench/servers/request.ts';
+import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
+import { type Group, type GroupContext, progress, scaled } from './group.ts';
+
+/** What the client of a number sends; something of it is answered. */
+const CROWDS: Readonly<Record<string, (number: number) => string>> = {
+  silent: () => 'PING\r\n',
+  subscribed: () => 'SUBSCRIBE news\r\n',
+  blocked: (number) => `PING\r\nBLPOP list:${number} 0\r\n`,
+};
+const ALONE = 'alone';
+const NAMES = [ALONE, ...Object.keys(CROWDS)];
+const CLIENTS = 10_000;
+const AT_A_TIME = 100;
+/** By then a process has compiled and collected what its start has left. */
+const SETTLE_MS = 30_000;
+/** In the order of a server's processes. */
+const ROLES = ['primary', 'replica', 'log member'];
+
+export const idle: Group = { name: 'idle', usual: NAMES, all: NAMES, run };
+
+async function run(context: GroupContext): Promise<string> {
+  const tables = context.cases.includes(ALONE) ? [await aloneTable(context)] : [];
+  const count = scaled(CLIENTS, context.settings);
+  const rows: string[][] = [];
+  for (const name of context.cases.filter((one) => one !== ALONE)) {
+    rows.push(...(await crowdRows(context, name, count)));
+  }
+  const title = `${count.toLocaleString('en')} clients`;
+  const head = [title, 'seconds to connect', 'resident bytes for each', 'CPU, ms a second'];
+  if (rows.length > 0) tables.push(table(head, rows));
+  return tables.join('\n\n');
+}
+
+async function aloneTable({ directory, peers, settings }: GroupContext): Promise<string> {
+  const ours = holdfast({ title: 'Holdfast', voters: 3, durability: 'sync' });
+  const servers = await startAll<Server>([ours, ...peers.map(inMemory)], `${directory}/${ALONE}`);
+  try {
+    await delay(SETTLE_MS);
+    const rows = servers.flatMap((server) =>
+      server
+        .pids()
+        .map(async (pid, at) => [
+          `${server.title}, ${ROLES[at]}`,
+          await cpuOver(pid, settings.seconds * settings.rounds),
+          mebibytes(residentBytes(pid)),
+          mebibytes(ownBytes(pid)),
+        ]),
+    );
+    const head = ['no clients', 'CPU, ms a second', 'resident', 'of it not shared'];
+    return table(head, await Promise.all(rows));
+  } finally {
+    await stopAll(servers);
+  }
+}
+
+/** With new servers: what connections took stays with a process for others. */
+async function crowdRows(
+  { directory, peers, settings }: GroupContext,
+  name: string,
+  count: number,
+): Promise<string[][]> {
+  const maxConnections = count + AT_A_TIME;
+  const nodeOptions = { maxConnections };
+  const ours = holdfast({ title: 'Holdfast', voters: 1, durability: 'sync', nodeOptions });
+  const servers = await startAll<Server>([ours, ...peers.map(inMemory)], `${directory}/${name}`);
+  const rows: string[][] = [];
+  try {
+    for (const peer of servers.slice(1)) {
+      await request(peer, ['CONFIG', 'SET', 'maxclients', String(maxConnections)]);
+    }
+    for (const server of servers) {
+      progress(`idle: ${name}, ${server.title}`);
+      const [pid] = server.pids();
+      const before = await settledResidentBytes(pid);
+      const startMs = performance.now();
+      const sockets = await connect(server, count, CROWDS[name]);
+      const seconds = (performance.now() - startMs) / 1000;
+      const each = ((await settledResidentBytes(pid)) - before) / count;
+      const cpu = await cpuOver(pid, settings.seconds);
+      // a connection that is closed in the usual way keeps its port for a minute
+      for (const socket of sockets) socket.resetAndDestroy();
+      rows.push([`${name}, ${server.title}`, figure(seconds), figure(each), cpu]);
+    }
+  } finally {
+    await stopAll(servers);
+  }
+  return rows;
+}
+
+/** Milliseconds of processor time that a process takes in a second. */
+async function cpuOver(pid: number, seconds: number): Promise<string> {
+  const before = cpuNanoseconds(pid);
+  await delay(seconds * 1000);
+  return figure((cpuNanoseconds(pid) - before) / (seconds * 1e6));
+}
+
+async function connect(
+  server: Server,
+  count: number,
+  greeting: (number: number) => string,
+): Promise<Socket[]> {
+  const sockets: Socket[] = [];
+  const buffer = new Uint8Array(1024);
+  while (sockets.length < count) {
+    const some = Array.from({ length: Math.min(AT_A_TIME, count - sockets.length) }, () => {
+      const answered = Promise.withResolvers<void>();
+      const socket = dial(server, { buffer, received: () => answered.resolve() });
+      socket.on('error', answered.reject);
+      socket.write(greeting(sockets.length));
+      sockets.push(socket);
+      return answered.promise;
+    });
+    await Promise.all(some);
+  }
+  return sockets;
+}
