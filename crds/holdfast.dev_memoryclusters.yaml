@@ -269,7 +269,7 @@ spec:
                   type: object
                   properties:
                     size:
-                      description: Size of the volume of each member. Can grow, where the StorageClass allows.
+                      description: Size of the volume of each member. Can grow; volumes that cannot be expanded are replaced.
                       anyOf:
                         - type: integer
                         - type: string

@@ -314,6 +314,10 @@ export const CLUSTER_CONDITIONS = {
         'Members are being restarted one by one.',
         'Wait. `status.pendingUpdates` says what it waits for.',
       ],
+      ReplacingVolumes: [
+        '`storage.size` was raised, and the StorageClass cannot expand volumes: members get new ones, one by one.',
+        'Wait. If it lasts, see to the member that is not healthy; on a full disk delete keys first.',
+      ],
       GrowingVolumes: [
         '`storage.size` was raised, and volumes are not as large yet. Members serve on.',
         'Wait. If it lasts, `kubectl describe pvc` on a claim that the message names says why.',

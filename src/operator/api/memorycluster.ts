@@ -172,7 +172,9 @@ const durabilityFields = {
   storage: present(
     object('Volumes of data members.', {
       size: defaulted(
-        quantity('Size of the volume of each member. Can grow, where the StorageClass allows.'),
+        quantity(
+          'Size of the volume of each member. Can grow; volumes that cannot be expanded are replaced.',
+        ),
         '1Gi',
       ),
       storageClassName: text(

@@ -1,6 +1,5 @@
 /** A refused spec: a new cluster waits for a better one, an existing one stays exactly as it is. */
 import { expect, test } from 'vitest';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
 import { plan } from './plan.ts';
 import {
   changed,
@@ -8,15 +7,12 @@ import {
   inShort,
   news,
   NOW,
+  reasonOf,
   running,
   serving,
   withChangedClaims,
   withMember,
 } from './testing/observations.ts';
-
-function reasonOf(status: MemoryClusterStatus, type: string): string {
-  return status.conditions.find((condition) => condition.type === type)?.reason ?? '';
-}
 
 const memory = (size: string) => ({ limits: { memory: size } });
 

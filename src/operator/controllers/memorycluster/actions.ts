@@ -78,7 +78,7 @@ export type Action =
     }
   | {
       readonly type: 'remove-object';
-      readonly kind: 'PodDisruptionBudget' | 'Service';
+      readonly kind: 'PersistentVolumeClaim' | 'PodDisruptionBudget' | 'Service';
       readonly name: string;
       readonly uid: string;
     }
@@ -88,7 +88,7 @@ export type Action =
       readonly kind: 'PersistentVolumeClaim' | 'ConfigMap';
       readonly name: string;
       readonly uid: string;
-      readonly state: 'soon' | 'true';
+      readonly state: 'soon' | 'true' | 'outgrown';
     }
   /** Takes away what a member that has left had. */
   | {

@@ -20,6 +20,7 @@ import { describeLoss } from './recovery.ts';
 import { hasServed } from './restore.ts';
 import type { RolloutPlan } from './rollout.ts';
 import type { Observed, Obstacle } from './observed.ts';
+import { lastingObstacles, outgrownVolumes } from './outgrown-volumes.ts';
 import { backupHealth } from './snapshots.ts';
 import type { FinalSnapshot } from './snapshots.ts';
 import type { UpgradePlan } from './upgrade.ts';
@@ -376,6 +377,11 @@ function reconciling(findings: Findings): ClusterIntent | null {
   if (settings.applied < settings.settings.revision) {
     return { type, status: 'True', reason: 'Updating', message: 'users are being applied' };
   }
+  const outgrown = outgrownVolumes(view).map(({ member }) => member.name);
+  if (outgrown.length > 0) {
+    const message = `members get larger volumes one by one, each when all are healthy: ${andMore(outgrown)}`;
+    return { type, status: 'True', reason: 'ReplacingVolumes', message };
+  }
   const growing = growingClaims(view);
   if (growing.length > 0) {
     const message = `volumes are growing: ${andMore(growing)}`;
@@ -395,7 +401,7 @@ function stalled(findings: Findings): ClusterIntent | null {
     const message = `the last snapshot is not made: ${findings.last.trouble}`;
     return { type, status: 'True', reason: 'FinalSnapshotMissing', message };
   }
-  const { obstacles } = view.observed;
+  const obstacles = lastingObstacles(view);
   if (obstacles.length > 0) {
     const message = andMore(obstacles.map(describeObstacle), '; ');
     return { type, status: 'True', reason: obstacles[0].reason, message };

@@ -36,7 +36,7 @@ export function membershipActions(view: ClusterView, now: string): readonly Acti
 }
 
 /** With two voters none may go, so a shard is protected as if it had three. */
-const LEAST_VOTERS = 3;
+export const LEAST_VOTERS = 3;
 
 /**
  * Pods that a drain must leave alone all but one: raised before a promotion, lowered when a member that was removed is

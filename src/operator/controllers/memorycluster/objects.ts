@@ -176,7 +176,7 @@ function inputsOf(view: ClusterView, member: Member) {
   });
 }
 
-function volumeSizeOf({ context, logStorageSize }: ClusterView, { kind }: Member): string {
+export function volumeSizeOf({ context, logStorageSize }: ClusterView, { kind }: Member): string {
   return kind === 'data' ? context.spec.storage.size : logStorageSize;
 }
 

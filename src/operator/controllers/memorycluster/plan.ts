@@ -20,6 +20,7 @@ import { foreignClaims, objectActions } from './objects.ts';
 import { moveActions, reshardingEvents } from './moves.ts';
 import type { Standing } from './fleet.ts';
 import type { Observed } from './observed.ts';
+import { planVolumes } from './outgrown-volumes.ts';
 import { recoveryActions } from './recovery.ts';
 import { report, reportUnreadable } from './report.ts';
 import { automaticSnapshots, finalSnapshot } from './snapshots.ts';
@@ -93,9 +94,11 @@ export function plan(observed: Observed, now: string): Plan {
     return { actions, status, events, context, requeueAfterMs, finalizers, standing };
   }
   const gone = goneVolumes(view, now);
-  events.push(...gone.map(tellOf));
+  const volumes = planVolumes(view);
+  events.push(...gone.map(tellOf), ...volumes.events);
   const actions = [
     ...gone.map(replacementOf),
+    ...volumes.actions,
     ...certificateActions(view),
     ...settings.actions,
     ...objectActions(view),

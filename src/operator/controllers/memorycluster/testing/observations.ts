@@ -346,3 +346,8 @@ export function news(result: Plan): readonly string[] {
     (line) => !line.startsWith('apply ') || line.includes('StatefulSet'),
   );
 }
+
+/** '' when the condition is not there. */
+export function reasonOf(status: MemoryClusterStatus, type: string): string {
+  return status.conditions.find((condition) => condition.type === type)?.reason ?? '';
+}

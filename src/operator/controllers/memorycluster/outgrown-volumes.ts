@@ -1,0 +1,125 @@
+/**
+ * Volumes that are smaller than the spec says, of a StorageClass that cannot expand them. Their members get new ones,
+ * one in the whole cluster at a time and only while nothing else is amiss: the claim is marked as left behind, which
+ * gives the member its turn (rollout.ts), and it comes back as after any lost disk. No claim is deleted before its
+ * successor votes. Pure.
+ */
+import { parseQuantity } from '#operator/api/quantity.ts';
+import type { KubeObject } from '#operator/kube/object.ts';
+import type { EventInput } from '#operator/kube/recorder.ts';
+import { LABELS } from '#operator/resources/names.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { nextRolloutStep } from '#operator/topology/rollout.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import type { Action } from './actions.ts';
+import { allClaimsOf, clusterIdOf } from './adoption.ts';
+import { capacityOf, claimOf, isHealthy } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { LEAST_VOTERS } from './membership.ts';
+import { isResharding } from './moves.ts';
+import { isCurrent, volumeSizeOf } from './objects.ts';
+import type { Obstacle } from './observed.ts';
+
+/** The API server's words. What a quota or a webhook refuses, a new claim would not mend. */
+const CANNOT_EXPAND = 'must support resize';
+/** On claims whose volume was made for them. Where a person made it, there may be no other one. */
+const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
+const OUTGROWN = 'outgrown';
+
+interface OutgrownVolume {
+  readonly member: Member;
+  readonly claim: KubeObject;
+}
+
+interface VolumePlan {
+  readonly actions: readonly Action[];
+  readonly events: readonly EventInput[];
+}
+
+/** Those that are still to be replaced. */
+export function outgrownVolumes(view: ClusterView): readonly OutgrownVolume[] {
+  const { observed, claimGenerations } = view;
+  const refusals = observed.obstacles.filter(({ message }) => message.includes(CANNOT_EXPAND));
+  const refused = new Set(refusals.map(({ object }) => observed.live.get(object)));
+  const staying = view.members.filter(({ leaving = false }) => !leaving);
+  const shards = [...Map.groupBy(staying, ({ shard }) => shard).values()];
+  const spared = shards.filter(({ length }) => length >= LEAST_VOTERS).flat();
+  return spared.flatMap((member) => {
+    const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
+    if (claim?.metadata.annotations?.[PROVISIONER] === undefined || !refused.has(claim)) return [];
+    const [bytes = Infinity] = capacityOf(claim);
+    return bytes < (parseQuantity(volumeSizeOf(view, member)) ?? 0) ? [{ member, claim }] : [];
+  });
+}
+
+/** The obstacles that a person has to see to: not the claims that are being replaced. */
+export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
+  const { obstacles, live } = view.observed;
+  const replaced = new Set(outgrownVolumes(view).map(({ claim }) => claim));
+  return obstacles.filter(({ object, message }) => {
+    const claim = live.get(object);
+    if (claim === undefined || !message.includes(CANNOT_EXPAND)) return true;
+    return !replaced.has(claim) && !wasOutgrown(claim);
+  });
+}
+
+export function planVolumes(view: ClusterView): VolumePlan {
+  const outgrown = outgrownVolumes(view);
+  const removed = removals(view);
+  if (outgrown.length + removed.length === 0 || !isAtRest(view)) return { actions: [], events: [] };
+  const next = nextOf(view, outgrown);
+  if (next === undefined) return { actions: removed, events: [] };
+  const { name, uid = '' } = next.claim.metadata;
+  const note = `the claim ${name} cannot grow: ${next.member.name} gets a new volume of ${volumeSizeOf(view, next.member)}`;
+  return {
+    actions: [
+      ...removed,
+      { type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: OUTGROWN },
+    ],
+    events: [{ type: 'Normal', reason: 'VolumeOutgrown', action: 'Replace', note }],
+  };
+}
+
+/** In the order of restarts. */
+function nextOf(
+  { observed }: ClusterView,
+  outgrown: readonly OutgrownVolume[],
+): OutgrownVolume | undefined {
+  const next = nextRolloutStep(
+    outgrown.map(({ member: { name, shard } }) => {
+      const role = observed.members.get(name)?.status?.role ?? 'unformed';
+      return { name, shard, role, healthy: true, current: false };
+    }),
+  );
+  return outgrown.find(({ member }) => next.step === 'restart' && member.name === next.member);
+}
+
+/** Every member runs on its newest claim, votes and has the log. */
+function isAtRest(view: ClusterView): boolean {
+  const { observed, context, members, shards } = view;
+  if (context.spec.suspend || isResharding(view) || !shards.every(isWhole)) return false;
+  return members.every((one) => isHealthy(observed.members.get(one.name)) && isCurrent(view, one));
+}
+
+function isWhole(shard: ShardView): boolean {
+  const { primary, membership, members } = shard;
+  if (primary === undefined || membership?.step !== 'settled' || isReshaping(shard)) return false;
+  const { followers = [] } = primary.status;
+  return followers.filter(({ caughtUp }) => caughtUp).length === members.length - 1;
+}
+
+/** Old claims stay where those of a deleted cluster do. */
+function removals({ observed, context, clusterId }: ClusterView): readonly Action[] {
+  if (context.spec.storage.reclaimPolicy === 'Retain') return [];
+  return allClaimsOf(observed).flatMap((claim): readonly Action[] => {
+    const { name, uid = '', deletionTimestamp } = claim.metadata;
+    if (!wasOutgrown(claim) || clusterIdOf(claim) !== clusterId) return [];
+    if (deletionTimestamp !== undefined) return [];
+    return [{ type: 'remove-object', kind: 'PersistentVolumeClaim', name, uid }];
+  });
+}
+
+function wasOutgrown({ metadata }: KubeObject): boolean {
+  return metadata.labels?.[LABELS.retired] === OUTGROWN;
+}
