@@ -1,16 +1,22 @@
 /**
  * A cluster is backed up, into a bucket under load and into a volume at rest, and deleted. One of another shape begins
- * with its Snapshot, and when the whole namespace is gone another one with what the bucket has.
+ * with its Snapshot, and when the whole namespace is gone another one with what the bucket has. Users are no part of
+ * a backup.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Snapshot } from '#operator/api/kinds.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { ClientPod } from './client-pod.ts';
-import { API, memoryCluster, Namespace } from './cluster.ts';
+import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { underLoad } from './load.ts';
 import { eventually, kubectl } from './shell.ts';
+import { IS_FULL } from './size.ts';
 
 const KEYS = 500;
+const SHARDS = IS_FULL ? 3 : 2;
+/** Of the clusters that begin with what the bucket has. */
+const RESTORED_SHARDS = IS_FULL ? [2, 5] : [1];
+const PASSWORD = 'backup-test-password-0123456789';
 const BACKUPS = { volumeClaim: { name: 'backups', path: 'e2e' } };
 
 let namespace: Namespace;
@@ -23,12 +29,19 @@ let place: object = BACKUPS;
 let filled: string;
 let expiresAtMs: number;
 let backedUpMs: number;
+let backedUpKeys: number;
 let manifest: string | undefined;
+
+/** An ACL `app` of this one user. */
+function onlyUser(name: string): readonly object[] {
+  const password = secret('password', { password: PASSWORD });
+  return [password, user(name, 'on ~* &* +@all', ['password']), acl('app', [name])];
+}
 
 beforeAll(async () => {
   namespace = await Namespace.create('e2e-backup');
   elsewhere = await Namespace.create('e2e-backup-elsewhere');
-  await elsewhere.apply(bucketKeys());
+  await elsewhere.apply(bucketKeys(), ...onlyUser('heir'));
   await namespace.apply(
     bucketKeys(),
     {
@@ -37,12 +50,14 @@ beforeAll(async () => {
       metadata: { name: 'backups' },
       spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
     },
-    memoryCluster('shop', { numShards: 2, backups: BACKUPS }),
+    ...onlyUser('founder'),
+    memoryCluster('shop', { numShards: SHARDS, aclName: 'app', backups: BACKUPS }),
   );
   if (NO_BUCKET === null) place = { s3: await startBucket(elsewhere) };
   await namespace.ready('shop');
   await namespace.settled('shop');
-  pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
+  const environment = { REDIS_USER: 'founder', PASSWORD };
+  pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', environment });
 });
 
 afterAll(async () => {
@@ -53,8 +68,9 @@ afterAll(async () => {
 /** Runs `body` with a `client` of the cluster; what it printed. */
 async function python(cluster: string, body: string, from = pod): Promise<string> {
   const text = `
-import hashlib, redis
-client = redis.RedisCluster(host="${cluster}", port=6379, ssl=True, ssl_cert_reqs="none")
+import hashlib, os, redis
+client = redis.RedisCluster(host="${cluster}", port=6379, ssl=True, ssl_cert_reqs="none",
+                            username=os.environ["REDIS_USER"], password=os.environ["PASSWORD"])
 ${body}
 `;
   return (await from.script(['python3', '-'], text)).trim();
@@ -86,6 +102,17 @@ print(len(entries), whole.hexdigest())
 
 const EXPIRY = 'print(client.pexpiretime("expires:0"))';
 
+/** Who gets in, by the word of any primary. */
+const ADMITTED = `
+def admits(node, name):
+    try:
+        return redis.Redis(node.host, node.port, ssl=True, ssl_cert_reqs="none", retry=None,
+                           username=name, password=os.environ["PASSWORD"]).ping()
+    except redis.AuthenticationError:
+        return False
+print(*(name for name in ("default", "founder", "heir") if any(admits(node, name) for node in client.get_primaries())))
+`;
+
 async function backUp(name: string, backups: object): Promise<NonNullable<Snapshot['status']>> {
   const spec = { clusterName: 'shop', backups, verify: true };
   await namespace.apply({ apiVersion: API, kind: 'Snapshot', metadata: { name }, spec });
@@ -104,7 +131,8 @@ test('a backup under load disturbs no client and misses nothing that was acknowl
   const verdicts = await underLoad(load, 'a backup', async () => {
     const { keys = 0, shards, ...status } = await backUp('under-load', place);
     expect(keys).toBeGreaterThanOrEqual(KEYS * 1.4);
-    expect(shards).toHaveLength(2);
+    expect(shards).toHaveLength(SHARDS);
+    backedUpKeys = keys;
     ({ manifest } = status);
     backedUpMs = Date.now();
   });
@@ -124,7 +152,12 @@ test('a cluster of another shape begins with a Snapshot when the first is gone',
   const digest = await python('shop', digestOf(true));
   await backUp('at-rest', BACKUPS);
   await namespace.kubectl('delete', 'memorycluster', 'shop', '--wait');
-  const spec = { numShards: 3, numReplicasPerShard: 0, snapshotName: 'at-rest' };
+  const spec = {
+    numShards: SHARDS + 1,
+    numReplicasPerShard: 0,
+    aclName: 'app',
+    snapshotName: 'at-rest',
+  };
   await namespace.apply(memoryCluster('by-snapshot', spec));
   const tookMs = await namespace.ready('by-snapshot', 300_000);
   console.log(`e2e: by-snapshot serves its backup after ${tookMs} ms`);
@@ -140,21 +173,32 @@ test('what is not there begins nothing, and says so', async () => {
   expect((await namespace.cluster('lost')).status.ready).toBe('0/1');
 });
 
-test('a bucket outlives the namespace, and a cluster in another one begins with it', async ({
+test('a bucket outlives the namespace, and a cluster in another one begins with it and its own users', async ({
   skip,
 }) => {
   skip(NO_BUCKET !== null, NO_BUCKET ?? '');
   await kubectl(['delete', 'namespace', namespace.name, '--wait']);
   const restoredMs = Date.now();
   const restoreFrom = { backups: place, manifest, expiry: 'shift' };
-  await elsewhere.apply(memoryCluster('by-place', { restoreFrom }));
-  const client = await ClientPod.start(elsewhere, { caConfigMap: '' });
-  const tookMs = await elsewhere.ready('by-place', 300_000);
-  console.log(`e2e: by-place serves its backup after ${tookMs} ms`);
-  expect(await answer('by-place', digestOf(false), client)).toBe(filled);
-  // it had the time left that it had at the backup, which was before that
-  const laterMs = Number(await python('by-place', EXPIRY, client)) - expiresAtMs;
-  expect(laterMs).toBeGreaterThan(restoredMs - backedUpMs);
+  const environment = { REDIS_USER: 'heir', PASSWORD };
+  const client = await ClientPod.start(elsewhere, { caConfigMap: '', environment });
+  const digests = new Set<string>();
+  for (const numShards of RESTORED_SHARDS) {
+    const name = `by-place-${numShards}`;
+    await elsewhere.apply(memoryCluster(name, { numShards, aclName: 'app', restoreFrom }));
+    const tookMs = await elsewhere.ready(name, 300_000);
+    expect(await answer(name, digestOf(false), client)).toBe(filled);
+    const digest = await answer(name, digestOf(true), client);
+    console.log(`e2e: ${name} serves its backup after ${tookMs} ms: ${digest}`);
+    digests.add(digest);
+    // it had the time left that it had at the backup, which was before that
+    const laterMs = Number(await python(name, EXPIRY, client)) - expiresAtMs;
+    expect(laterMs).toBeGreaterThan(restoredMs - backedUpMs);
+    expect(await answer(name, ADMITTED, client)).toBe('heir');
+    await elsewhere.kubectl('delete', 'memorycluster', name, '--wait=false');
+  }
+  // With what the load had written by then: the same in every shape, and as many keys as the Snapshot said.
+  expect([...digests]).toEqual([expect.stringMatching(`^${backedUpKeys} `)]);
 });
 
 /** What the cluster answers when DNS knows its name, which may take a moment. */
