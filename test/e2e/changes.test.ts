@@ -3,16 +3,16 @@
  * lost, and clients are told nothing but redirects. At last a change during which a zone has no power.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Change, change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { driver } from './choose-driver.ts';
-import { holdfastImage } from './images.ts';
+import { imageByAnotherName } from './images.ts';
 import { type Load, underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { cutPower } from './power-cut.ts';
+import { kubectl } from './shell.ts';
 
 const MEMBERS = ['shop-0001-001', 'shop-0001-002'];
 
-const cluster = driver();
 let namespace: Namespace;
 let load: Load;
 
@@ -46,42 +46,15 @@ async function nodeOf(member: string): Promise<string> {
   return (await namespace.get<Pod>('pod', `${member}-0`)).spec.nodeName;
 }
 
-/**
- * Resolves when the spec has come into force and every member is there.
- * @param meanwhile what happens before that
- */
-async function change(spec: object, meanwhile?: () => Promise<void>): Promise<void> {
-  const startedMs = performance.now();
-  const patch = JSON.stringify({ spec });
-  await namespace.kubectl('patch', 'memorycluster', 'shop', '--type=merge', '-p', patch);
-  await meanwhile?.();
-  await eventually(`all members have ${patch}`, 300_000, async () => {
-    const { metadata, status } = await namespace.cluster('shop');
-    const { conditions, shards, pendingUpdates } = status;
-    const isCurrent = status.observedGeneration === metadata.generation;
-    const isSettled = !conditions.some(({ type }) => type === 'Reconciling');
-    const isWhole = shards.every(({ state }) => state === 'available');
-    if (isCurrent && isSettled && isWhole && pendingUpdates === undefined) return true;
-    throw new Error(JSON.stringify({ shards, pendingUpdates, conditions }));
-  });
-  console.log(`e2e: ${patch} after ${Math.round(performance.now() - startedMs)} ms`);
-}
-
 /** These clients try nothing again, as libraries do when a connection ends or cannot be made. */
 const OF_CONNECTION = /^Error \d+ connecting|connection|socket|timed? ?out|ECONN|EHOST|EPIPE/i;
 
-async function expectNothingLost(what: string, changes: () => Promise<void>): Promise<void> {
+async function expectNothingLost(what: string, changes: () => Promise<unknown>): Promise<void> {
   for (const verdict of await underLoad(load, what, changes)) {
     expect(verdict.violations.slice(0, 5)).toEqual([]);
     expect(verdict.errors.filter((error) => !OF_CONNECTION.test(error))).toEqual([]);
     expect(verdict.acknowledged).toBeGreaterThan(100);
   }
-}
-
-/** The same image by its full name, which for Kubernetes is another one. */
-function imageByAnotherName(): string {
-  const image = holdfastImage();
-  return image.includes('/') ? image : `docker.io/library/${image}`;
 }
 
 /** What the containers of the data members have. */
@@ -94,7 +67,9 @@ test('larger volumes, and then more memory for data', async ({ skip }) => {
   const classes = await kubectl(['get', 'storageclasses', '-o', 'json']);
   skip(!classes.includes('"allowVolumeExpansion": true'), 'no StorageClass can expand volumes');
   const { status: before } = await namespace.cluster('shop');
-  await expectNothingLost('larger volumes', () => change({ storage: { size: '3Gi' } }));
+  await expectNothingLost('larger volumes', () =>
+    change(namespace, 'shop', { storage: { size: '3Gi' } }),
+  );
   for (const { metadata, status } of await namespace.list('pvc')) {
     expect([metadata.name, status?.['capacity']]).toEqual([metadata.name, { storage: '3Gi' }]);
   }
@@ -111,9 +86,9 @@ test('a parameter without a restart, then command level and image with one', asy
   const image = imageByAnotherName();
   await expectNothingLost('parameter, command level, image', async () => {
     const before = await ids();
-    await change({ parameters: { 'slowlog-max-len': '64' } });
+    await change(namespace, 'shop', { parameters: { 'slowlog-max-len': '64' } });
     expect(await ids()).toEqual(before);
-    await change({ engineVersion: '7.3', image });
+    await change(namespace, 'shop', { engineVersion: '7.3', image });
   });
   for (const container of await containers()) {
     expect(container.image).toBe(image);
@@ -125,23 +100,13 @@ test("a larger node type, while a replica's zone has no power, and the smaller o
   const { status } = await namespace.cluster('shop');
   const replica = MEMBERS.find((name) => name !== status.shards[0].primary) ?? '';
   const node = await nodeOf(replica);
-  const cutPower = async (): Promise<void> => {
-    await eventually('the change has begun', 60_000, async () => {
-      const { status } = await namespace.cluster('shop');
-      return status.pendingUpdates?.members.length;
-    });
-    await cluster.stopNode(node);
-    try {
-      const isMissed = ['--for=condition=Ready=Unknown', '--timeout=120s'];
-      await kubectl(['wait', `node/${node}`, ...isMissed]);
-    } finally {
-      await cluster.startNode(node);
-    }
-  };
   await expectNothingLost('node types, zone without power', async () => {
-    await change({ nodeType: 'db.t4g.medium' }, cutPower);
+    const larger = await Change.begin(namespace, 'shop', { nodeType: 'db.t4g.medium' });
+    await larger.seen();
+    await cutPower(node);
+    await larger.inForce();
     expect(await memoryLimits()).toEqual(['3160Mi', '3160Mi']);
-    await change({ nodeType: 'db.t4g.small' });
+    await change(namespace, 'shop', { nodeType: 'db.t4g.small' });
     expect(await memoryLimits()).toEqual(['1400Mi', '1400Mi']);
   });
 });

@@ -21,6 +21,12 @@ export function holdfastImage(): string {
   return `holdfast:e2e-${digest(files.map((name) => join(ROOT, name)))}`;
 }
 
+/** The same image by its full name, which for Kubernetes is another one. */
+export function imageByAnotherName(): string {
+  const image = holdfastImage();
+  return image.includes('/') ? image : `docker.io/library/${image}`;
+}
+
 export function clientsImage(): string {
   const given = process.env['E2E_CLIENTS_IMAGE'] ?? '';
   return given === ''

@@ -4,6 +4,7 @@ import type { Namespace } from './cluster.ts';
 import { judgeLedger } from './ledger.ts';
 import type { Verdict } from './ledger.ts';
 import { eventually, sleep } from './shell.ts';
+import { IS_FULL } from './size.ts';
 
 /** Long enough after the beginning of a fault to see it. */
 const SECONDS = Number(process.env['E2E_SECONDS'] ?? 12);
@@ -61,7 +62,7 @@ export async function addressesStay(load: Load): Promise<readonly KnownMember[]>
 export async function underLoad(
   load: Load,
   what: string,
-  fault: () => Promise<void>,
+  fault: () => Promise<unknown>,
 ): Promise<readonly Verdict[]> {
   const { pod, plain = false } = load;
   const settings = { ...load.settings, ...(plain ? { PLAIN: '1' } : {}) };
@@ -73,7 +74,8 @@ export async function underLoad(
     PREFIX: `py-${run}`,
     WORKERS: '3',
   });
-  const probe = plain ? null : pod.start(['node', 'probe.mjs'], settings);
+  // In the full sizes most members and slots are others by the end than those that the probe knows.
+  const probe = plain || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);
   const programs: readonly RunningProgram[] = [js, py];
   for (const program of programs) {
     await eventually('writes are acknowledged', 60_000, async () =>

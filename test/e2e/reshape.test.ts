@@ -3,10 +3,13 @@
  * shard ever has fewer than three votes, and what members had goes with them.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Change, change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { driver } from './choose-driver.ts';
+import { withJobs } from './jobs.ts';
 import { underLoad } from './load.ts';
+import { expectShards } from './shape.ts';
 import { eventually } from './shell.ts';
 
 const cluster = driver();
@@ -28,24 +31,15 @@ afterAll(async () => {
 
 /** Resolves when exactly these members vote and nothing is left of others. */
 async function replicas(count: number, expected: readonly string[]): Promise<void> {
-  const startedMs = performance.now();
   await namespace.kubectl('scale', 'memorycluster', 'shop', `--replicas=${count}`);
-  await eventually(`${count} replicas`, 300_000, async () => {
-    const { metadata, status } = await namespace.cluster('shop');
-    const [{ members, state }] = status.shards;
-    const voters = members.filter(({ voter }) => voter).map(({ name }) => name);
-    const isSettled = !status.conditions.some(({ type }) => type === 'Reconciling');
-    const isCurrent = status.observedGeneration === metadata.generation;
-    const isShaped =
-      voters.length === members.length && voters.toSorted().join() === expected.toSorted().join();
-    if (isCurrent && isSettled && isShaped && state === 'available') return true;
-    throw new Error(JSON.stringify({ state, members, conditions: status.conditions }));
-  });
+  const { shards } = await new Change(namespace, 'shop', `${count} replicas`).inForce();
+  const [{ members }] = shards;
+  expect(members.map(({ name }) => name).toSorted()).toEqual(expected.toSorted());
+  expect(members.filter(({ voter }) => !voter)).toEqual([]);
   const sets = await namespace.list('statefulsets');
   expect(sets.map(({ metadata }) => metadata.name).toSorted()).toEqual(expected.toSorted());
   const [budget] = await namespace.list('pdb');
   expect(budget.spec).toMatchObject({ minAvailable: 2 });
-  console.log(`e2e: ${count} replicas after ${Math.round(performance.now() - startedMs)} ms`);
 }
 
 test('replicas 1, 2, 0 and 1 again, under load', async () => {
@@ -70,8 +64,8 @@ test('replicas 1, 2, 0 and 1 again, under load', async () => {
         return status.shards[0].primary === 'shop-0001-003' ? true : undefined;
       });
     }
-    const change = () => replicas(count, expected);
-    for (const verdict of await underLoad(load, `${count} replicas`, change)) {
+    const scale = () => replicas(count, expected);
+    for (const verdict of await underLoad(load, `${count} replicas`, scale)) {
       expect(verdict.violations.slice(0, 5)).toEqual([]);
       expect(verdict.acknowledged).toBeGreaterThan(100);
     }
@@ -82,7 +76,7 @@ test('replicas 1, 2, 0 and 1 again, under load', async () => {
   expect(services.map(({ metadata }) => metadata.name)).not.toContain('shop-0001-003');
 });
 
-test('shards 1, 3 and 2, under load', async () => {
+test('shards 1, 3 and 2, under load with pipelines, blocked clients and subscribers', async () => {
   await namespace.apply(memoryCluster('wide', { numReplicasPerShard: 0 }));
   await namespace.ready('wide');
   await namespace.settled('wide');
@@ -92,35 +86,18 @@ test('shards 1, 3 and 2, under load', async () => {
     node: (await cluster.nodes())[0].name,
   });
   const load = { namespace, pod: clients, settings: { HOST: 'wide' } };
-  for (const count of [3, 2]) {
-    const reshard = async (): Promise<void> => {
-      const startedMs = performance.now();
-      const patch = JSON.stringify({ spec: { numShards: count } });
-      await namespace.kubectl('patch', 'memorycluster', 'wide', '--type=merge', '-p', patch);
-      await eventually(`${count} shards`, 600_000, async () => {
-        const { metadata, status } = await namespace.cluster('wide');
-        const sizes = status.shards.map(({ slots }) =>
-          slots.map(sizeOf).reduce((a, b) => a + b, 0),
-        );
-        const isEven = Math.max(...sizes) - Math.min(...sizes) <= 1;
-        const isSettled = !status.conditions.some(({ type }) => type === 'Reconciling');
-        const isCurrent = status.observedGeneration === metadata.generation;
-        if (isCurrent && isSettled && isEven && sizes.length === count) return true;
-        throw new Error(JSON.stringify({ sizes, conditions: status.conditions }));
-      });
-      console.log(`e2e: ${count} shards after ${Math.round(performance.now() - startedMs)} ms`);
-    };
-    for (const verdict of await underLoad(load, `${count} shards`, reshard)) {
-      expect(verdict.violations.slice(0, 5)).toEqual([]);
-      expect(verdict.acknowledged).toBeGreaterThan(100);
+  const reshard = async (): Promise<void> => {
+    for (const numShards of [3, 2]) {
+      await change(namespace, 'wide', { numShards });
+      await expectShards(namespace, 'wide', numShards);
     }
+  };
+  const verdicts = await underLoad(load, 'shards', async () => {
+    const missedMessages = await withJobs(load, 'shards', reshard);
+    expect(missedMessages).toBe(0);
+  });
+  for (const verdict of verdicts) {
+    expect(verdict.violations.slice(0, 5)).toEqual([]);
+    expect(verdict.acknowledged).toBeGreaterThan(200);
   }
-  const sets = await namespace.list('statefulsets', 'holdfast.dev/cluster=wide');
-  expect(sets).toHaveLength(6);
 });
-
-/** How many slots `0-5460` are. */
-function sizeOf(range: string): number {
-  const [first, last = first] = range.split('-').map(Number);
-  return last - first + 1;
-}

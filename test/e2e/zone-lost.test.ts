@@ -3,12 +3,16 @@
  * goes on without it, and is complete when the zone is back. Nothing acknowledged is lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { driver } from './choose-driver.ts';
-import { holdfastImage } from './images.ts';
+import { imageByAnotherName } from './images.ts';
+import { withJobs } from './jobs.ts';
 import { type Load, underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { cutPower, withoutPower } from './power-cut.ts';
+import { eventually } from './shell.ts';
+import { IS_FULL } from './size.ts';
 
 const cluster = driver();
 let namespace: Namespace;
@@ -17,12 +21,14 @@ let clientNode = '';
 
 beforeAll(async () => {
   namespace = await Namespace.create('e2e-zone-lost');
-  await namespace.apply(memoryCluster('shop', {}));
+  await namespace.apply(memoryCluster('shop', { numShards: IS_FULL ? 3 : 1 }));
   await namespace.ready('shop');
   await namespace.settled('shop');
   clientNode = await nodeOf('shop-0001-l01');
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: clientNode });
-  load = { namespace, pod, settings: { HOST: 'shop' } };
+  // Fifteen members leave clients little of a small machine, and Python reads all system CAs at each connection.
+  const sparing = IS_FULL ? { PACE_MS: '100', SSL_CERT_FILE: '/ca/ca.crt' } : {};
+  load = { namespace, pod, settings: { HOST: 'shop', ...sparing } };
 });
 
 afterAll(async () => {
@@ -43,56 +49,68 @@ async function victim(): Promise<string> {
   return others[0].name;
 }
 
-/** An image by its full name is another one to Kubernetes. */
-function imageByAnotherName(): string {
-  const image = holdfastImage();
-  return image.includes('/') ? image : `docker.io/library/${image}`;
+type Step = readonly [what: string, spec: Readonly<Record<string, unknown>>];
+
+const SHAPES: readonly Step[] = IS_FULL
+  ? [
+      ['five shards', { numShards: 5 }],
+      ['two shards', { numShards: 2 }],
+      ['three replicas', { numReplicasPerShard: 3 }],
+      ['no replica', { numReplicasPerShard: 0 }],
+      ['one replica', { numReplicasPerShard: 1 }],
+    ]
+  : [
+      ['two replicas', { numReplicasPerShard: 2 }],
+      ['one replica', { numReplicasPerShard: 1 }],
+      ['two shards', { numShards: 2 }],
+      ['one shard', { numShards: 1 }],
+    ];
+
+async function slots(): Promise<string> {
+  const { status } = await namespace.cluster('shop');
+  return status.shards.flatMap((shard) => shard.slots).join();
 }
 
-const CHANGES: readonly [string, object][] = [
-  ['two replicas', { numReplicasPerShard: 2 }],
-  ['one replica', { numReplicasPerShard: 1 }],
-  ['two shards', { numShards: 2 }],
-  ['one shard', { numShards: 1 }],
-  ['larger volumes', { storage: { size: '3Gi' } }],
-  ['another image', { image: imageByAnotherName() }],
-];
-
-/** Resolves when the spec is in force with every member there, having lost a zone on the way. */
-async function change(what: string, spec: object): Promise<void> {
+/** Resolves when the cluster has the shape, having lost a zone on the way. */
+async function reshape(spec: Step[1]): Promise<void> {
   const node = await victim();
-  const startedMs = performance.now();
-  const patch = JSON.stringify({ spec });
-  await namespace.kubectl('patch', 'memorycluster', 'shop', '--type=merge', '-p', patch);
-  await eventually('the change has begun', 60_000, async () => {
-    const { status } = await namespace.cluster('shop');
-    return status.conditions.find(({ type }) => type === 'Reconciling');
-  });
-  await cluster.stopNode(node);
-  try {
-    await kubectl(['wait', `node/${node}`, '--for=condition=Ready=Unknown', '--timeout=120s']);
-  } finally {
-    await cluster.startNode(node);
+  const before = await slots();
+  const change = await Change.begin(namespace, 'shop', spec);
+  await change.seen();
+  if (IS_FULL && 'numShards' in spec) {
+    await eventually('the first slots have moved', 300_000, async () =>
+      (await slots()) === before ? undefined : true,
+    );
   }
-  await eventually(`${what}: complete`, 300_000, async () => {
-    const { metadata, status } = await namespace.cluster('shop');
-    const { conditions, shards, pendingUpdates } = status;
-    const isCurrent = status.observedGeneration === metadata.generation;
-    const isSettled = !conditions.some(({ type }) => ['Reconciling', 'Stalled'].includes(type));
-    const isWhole = shards.every(({ state }) => state === 'available');
-    if (isCurrent && isSettled && isWhole && pendingUpdates === undefined) return true;
-    throw new Error(JSON.stringify({ shards, pendingUpdates, conditions }));
-  });
-  console.log(`e2e: ${what}: complete after ${Math.round(performance.now() - startedMs)} ms`);
+  await cutPower(node);
+  const { shards } = await change.inForce();
+  const replicas = shards[0].members.filter(({ kind }) => kind === 'data').length - 1;
+  expect({ numShards: shards.length, numReplicasPerShard: replicas }).toMatchObject(spec);
 }
 
-test.for(CHANGES)('a zone loses power during a change: %s', async ([what, spec], { skip }) => {
-  if ('storage' in spec) {
-    const classes = await kubectl(['get', 'storageclasses', '-o', 'json']);
-    skip(!classes.includes('"allowVolumeExpansion": true'), 'no StorageClass can expand volumes');
-  }
-  for (const verdict of await underLoad(load, what, () => change(what, spec))) {
+async function expectNothingLost(what: string, change: () => Promise<void>): Promise<void> {
+  const fault = IS_FULL ? () => withJobs(load, what, change) : change;
+  for (const verdict of await underLoad(load, what, fault)) {
     expect(verdict.violations.slice(0, 5)).toEqual([]);
     expect(verdict.acknowledged).toBeGreaterThan(100);
+  }
+}
+
+test.for(SHAPES)('a zone loses power during a change: %s', async ([what, spec]) => {
+  await expectNothingLost(what, () => reshape(spec));
+});
+
+test('a zone loses power during a change of image, and volumes are to grow meanwhile', async () => {
+  const image = imageByAnotherName();
+  await expectNothingLost('image and volumes', async () => {
+    const node = await victim();
+    await (await Change.begin(namespace, 'shop', { image })).seen();
+    // Volumes may grow faster than a node is stopped, so they are asked for when it is off.
+    const grow = () => Change.begin(namespace, 'shop', { storage: { size: '3Gi' } });
+    const { effective } = await (await withoutPower(node, grow)).inForce();
+    expect(effective?.image).toBe(image);
+  });
+  for (const { metadata, status } of await namespace.list('pvc', '!holdfast.dev/retired')) {
+    expect([metadata.name, status?.['capacity']]).toEqual([metadata.name, { storage: '3Gi' }]);
   }
 });

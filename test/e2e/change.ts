@@ -1,0 +1,74 @@
+/**
+ * A change of a cluster's spec, from the patch until it is in force. Only states that last are waited for: one that
+ * passes, as `Reconciling` does, may come and go between two looks.
+ */
+import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import type { Namespace } from './cluster.ts';
+import { eventually } from './shell.ts';
+
+export class Change {
+  readonly #namespace: Namespace;
+  readonly #cluster: string;
+  readonly #what: string;
+  readonly #startedMs = performance.now();
+
+  /** Of a spec that was just changed. */
+  constructor(namespace: Namespace, cluster: string, what: string) {
+    this.#namespace = namespace;
+    this.#cluster = cluster;
+    this.#what = what;
+  }
+
+  static async begin(namespace: Namespace, cluster: string, spec: object): Promise<Change> {
+    const patch = JSON.stringify({ spec });
+    await namespace.kubectl('patch', 'memorycluster', cluster, '--type=merge', '-p', patch);
+    return new Change(namespace, cluster, JSON.stringify(spec));
+  }
+
+  /** Resolves when the operator has taken it up. It may be complete by then. */
+  async seen(): Promise<void> {
+    await eventually(`${this.#what} is seen`, 120_000, () => this.#status());
+  }
+
+  async isInForce(): Promise<boolean> {
+    const status = await this.#status();
+    return status !== undefined && isAtRest(status);
+  }
+
+  /** Resolves when it is in force and every member is there. */
+  async inForce(): Promise<MemoryClusterStatus> {
+    const found = await eventually(`${this.#what} is in force`, 480_000, async () => {
+      const status = await this.#status();
+      if (status === undefined || isAtRest(status)) return status;
+      const { shards, pendingUpdates, conditions } = status;
+      throw new Error(JSON.stringify({ shards, pendingUpdates, conditions }));
+    });
+    const tookMs = Math.round(performance.now() - this.#startedMs);
+    console.log(`e2e: ${this.#what} is in force after ${tookMs} ms`);
+    return found;
+  }
+
+  /** undefined: it is still that of an earlier spec. */
+  async #status(): Promise<MemoryClusterStatus | undefined> {
+    const { metadata, status } = await this.#namespace.cluster(this.#cluster);
+    return status.observedGeneration === metadata.generation ? status : undefined;
+  }
+}
+
+/** Patches the spec, and resolves when that is in force. */
+export async function change(
+  namespace: Namespace,
+  cluster: string,
+  spec: object,
+): Promise<MemoryClusterStatus> {
+  return (await Change.begin(namespace, cluster, spec)).inForce();
+}
+
+function isAtRest({ conditions, shards, pendingUpdates }: MemoryClusterStatus): boolean {
+  return (
+    conditions.some(({ type, status }) => type === 'Accepted' && status === 'True') &&
+    !conditions.some(({ type }) => type === 'Reconciling' || type === 'Stalled') &&
+    shards.every(({ state }) => state === 'available') &&
+    pendingUpdates === undefined
+  );
+}

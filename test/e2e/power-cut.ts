@@ -1,0 +1,19 @@
+/** A node without power, until Kubernetes has missed it. */
+import { driver } from './choose-driver.ts';
+import { kubectl } from './shell.ts';
+
+/** Resolves when the node has been started again; `meanwhile` begins as soon as it is off. */
+export async function withoutPower<T>(node: string, meanwhile: () => Promise<T>): Promise<T> {
+  await driver().stopNode(node);
+  try {
+    const result = await meanwhile();
+    await kubectl(['wait', `node/${node}`, '--for=condition=Ready=Unknown', '--timeout=120s']);
+    return result;
+  } finally {
+    await driver().startNode(node);
+  }
+}
+
+export function cutPower(node: string): Promise<void> {
+  return withoutPower(node, () => Promise.resolve());
+}

@@ -1,0 +1,32 @@
+/** What a cluster must be like when its number of shards has changed. */
+import { expect } from 'vitest';
+import type { Namespace } from './cluster.ts';
+import { eventually } from './shell.ts';
+
+/** So many shards of three members, which share all slots evenly, and no member of another one. */
+export async function expectShards(
+  namespace: Namespace,
+  cluster: string,
+  count: number,
+): Promise<void> {
+  await eventually(`${count} shards`, 60_000, async () => {
+    const { status } = await namespace.cluster(cluster);
+    const sizes = status.shards.map(({ slots }) => sum(slots.map(sizeOf)));
+    expect(sizes).toHaveLength(count);
+    expect(sum(sizes)).toBe(16_384);
+    expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
+    const sets = await namespace.list('statefulsets', `holdfast.dev/cluster=${cluster}`);
+    expect(sets).toHaveLength(3 * count);
+    return true;
+  });
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0);
+}
+
+/** How many slots `0-5460` are. */
+function sizeOf(range: string): number {
+  const [first, last = first] = range.split('-').map(Number);
+  return last - first + 1;
+}
