@@ -80,14 +80,12 @@ async function write(): Promise<never> {
 async function chase(): Promise<void> {
   const shards = await Promise.all(ports.map(connect));
   for (const command of chased) {
-    for (let written = 0; ; written++) {
-      const sentMs = performance.now();
-      if ((await follow(shards, 0, command)) === 1) {
-        // else its slot had gone with the one before
-        if (written > 0) cutOversMs.push(performance.now() - sentMs);
-        break;
-      }
+    // its slot may have gone with the one before
+    for (let isHere = await shards[0](command); isHere; ) {
       await sleep(1);
+      const sentMs = performance.now();
+      isHere = (await follow(shards, 0, command)) === 0;
+      if (!isHere) cutOversMs.push(performance.now() - sentMs);
     }
   }
 }
