@@ -125,6 +125,9 @@ test('a slow disk is named with what to do, which is another thing when a majori
   const most = await kube.run(status, ['shop']);
   expect(most.stdout).toContain('Every write waits for one of these.');
   expect(most.stdout).not.toContain('rebuild');
+  syncsIn('002', 'replica', 0.002);
+  expect(one.stdout).not.toContain('failover');
+  expect((await kube.run(status, ['shop'])).stdout).toContain('failover -n app shop 0001');
 });
 
 test('-o json has the same for programs; without a name, of all clusters', async () => {

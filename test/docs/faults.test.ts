@@ -33,6 +33,8 @@ const OF_KUBERNETES = [
   'ImagePullBackOff',
   'storageclass.storage.k8s.io "…" not found',
   'exceeded quota',
+  'Startup probe failed',
+  'Readiness probe failed',
 ];
 
 test('every word is printed by somebody', () => {

@@ -186,16 +186,22 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
 /** No condition tells of these: the operator does nothing about them, and waits for none. */
 function slowDisks({ object, figures }: Seen): readonly Finding[] {
   const { name: cluster, namespace = 'default' } = object.metadata;
-  return (object.status?.shards ?? []).flatMap(({ members }): Finding[] => {
+  return (object.status?.shards ?? []).flatMap(({ name: shard, members }): Finding[] => {
     const slow = members.flatMap(({ name }) => {
       const seconds = figures.get(name)?.usualSyncSeconds ?? 0;
       return seconds < SLOW_SYNC_SECONDS ? [] : [{ name, ms: Math.round(seconds * 1000) }];
     });
     if (slow.length === 0) return [];
     const named = slow.map(({ name, ms }) => `${name} (${ms} ms for a sync)`).join(', ');
+    const relief =
+      slow.some(({ name }) => figures.get(name)?.role === 'primary') &&
+      members.some(({ role }) => role === 'replica')
+        ? `Clients wait for the primary: have it hand over (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
+        : '';
     const remedy =
       slow.length * 2 < members.length
-        ? 'See what else uses that disk or its node, and whether the volume is at its limit of IOPS or throughput. ' +
+        ? relief +
+          'See what else uses that disk or its node, and whether the volume is at its limit of IOPS or throughput. ' +
           `For another volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
         : 'Every write waits for one of these. Give the volumes more IOPS or throughput, or spread the writes with ' +
           'more shards (numShards).';

@@ -89,7 +89,11 @@ function memberCells(member: MemberPicture): string[] {
     memory === null
       ? ''
       : `${size(memory)}${most === null ? '' : ` of ${size(most)} (${percent} %)`}`,
-    lag === null ? '' : lag === 0 ? 'up to date' : `${lag} entries behind`,
+    lag === null
+      ? ''
+      : lag === 0
+        ? 'up to date'
+        : `${lag} ${lag === 1 ? 'entry' : 'entries'} behind`,
     member.trouble,
   ];
 }
