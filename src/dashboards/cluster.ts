@@ -95,9 +95,10 @@ const now: Row = {
       description:
         'What is free for the transaction log on the fullest disk. Writes are refused when nothing is left: raise `storage.size` before.',
       width: 4,
-      query: `min(holdfast_log_room_bytes{${CHOSEN}})`,
-      unit: 'bytes',
-      levels: ['red', [268_435_456, 'orange'], [1_073_741_824, 'green']],
+      query: `min(holdfast_log_room_bytes{${CHOSEN}} / holdfast_log_disk_size_bytes{${CHOSEN}})`,
+      unit: 'percentunit',
+      decimals: 0,
+      levels: ['red', [0.05, 'orange'], [0.15, 'green']],
     },
     {
       kind: 'figure',
