@@ -46,6 +46,10 @@ runAsUser: auto
 # A member whose volume was on a node's own disk gets a new one when that node has been gone from Kubernetes for so long.
 goneNodeSeconds: 1800
 
+# Where the backups of clusters lie that name no place; as spec.backups, such as {s3: {bucket: backups}}. Secrets, claims
+# and ServiceAccounts are looked for in the namespace of each cluster.
+backups: {}
+
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []

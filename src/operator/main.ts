@@ -8,6 +8,9 @@ import type { Server } from 'node:http';
 import { hostname } from 'node:os';
 import { parseArgs } from 'node:util';
 import { pino } from 'pino';
+import type { BackupPlace } from '#operator/api/backups.ts';
+import { parseDefaultPlace } from '#operator/api/default-place.ts';
+import { describeErrors } from '#operator/api/parse.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import { errorMessage } from '#operator/kube/errors.ts';
 import { Metrics } from '#operator/kube/metrics.ts';
@@ -28,6 +31,7 @@ const { values } = parseArgs({
     'node-types': { type: 'string', default: '{}' },
     'run-as-user': { type: 'string', default: '1000' },
     'gone-node-seconds': { type: 'string', default: '1800' },
+    backups: { type: 'string', default: '{}' },
     'log-level': { type: 'string', default: 'info' },
     version: { type: 'boolean', default: false },
   },
@@ -57,6 +61,7 @@ const operator = new HoldfastOperator({
     nodeTypes: JSON.parse(values['node-types']) as NodeTypes,
     userId: userIdOf(values['run-as-user']),
     goneNodeMs: secondsOf(values['gone-node-seconds']) * 1000,
+    backups: placeOf(values.backups),
   },
   election:
     values['leader-election'] === 'false'
@@ -112,6 +117,19 @@ function secondsOf(value: string): number {
     process.exit(2);
   }
   return Number(value);
+}
+
+function placeOf(value: string): BackupPlace | null {
+  let reason: string;
+  try {
+    const place = parseDefaultPlace(JSON.parse(value));
+    if (place.ok) return place.value;
+    reason = describeErrors(place.errors);
+  } catch (error) {
+    reason = errorMessage(error);
+  }
+  log.fatal({ value, reason }, '--backups must be what spec.backups of a cluster may be, as JSON');
+  process.exit(2);
 }
 
 function serve(port: number): Server {

@@ -58,6 +58,14 @@ test('pods name no id on OpenShift, and the one that is asked for anywhere', asy
   ]);
 });
 
+test('a place for the backups of all clusters reaches the operator, and half of one is refused', async () => {
+  const render = (set: string): Promise<string> =>
+    helm('template', OTHER, CHART, '--set', `crds.create=false,${set}`);
+  const argument = JSON.stringify('--backups={"s3":{"bucket":"all"}}');
+  expect(await render('backups.s3.bucket=all')).toContain(argument);
+  await expect(render('backups.s3.region=far')).rejects.toThrow('bucket');
+});
+
 test('the dashboards arrive as they are, where the sidecar of Grafana finds them', async () => {
   const set = 'crds.create=false,metrics.dashboards.create=true';
   const text = await helm('template', OTHER, CHART, '--set', set);

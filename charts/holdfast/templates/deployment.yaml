@@ -53,6 +53,9 @@ spec:
         - {{ printf "--node-types=%s" (toJson .Values.nodeTypes) | quote }}
         - --run-as-user={{ include "holdfast.runAsUser" . }}
         - --gone-node-seconds={{ int .Values.goneNodeSeconds }}
+        {{- with .Values.backups }}
+        - {{ printf "--backups=%s" (toJson .) | quote }}
+        {{- end }}
         - --log-level={{ .Values.logLevel }}
         env:
         - name: POD_NAME

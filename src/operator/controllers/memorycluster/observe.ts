@@ -2,6 +2,7 @@
  * Gathers an Observed: cached objects, Secrets, zones, users, and what each member says of itself. Reads
  * only. A member that does not answer is a fact like any other.
  */
+import { withDefaultPlace } from '#operator/api/default-place.ts';
 import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
 import type { Couriers } from '#operator/controllers/courier/couriers.ts';
@@ -66,7 +67,7 @@ export async function observe(
   const { world, operator } = tools;
   const { name, namespace = '', uid = '' } = object.metadata;
   const key = `${namespace}/${name}`;
-  const cluster = parsed('MemoryCluster', object);
+  const cluster = withDefaultPlace(parsed('MemoryCluster', object), operator.backups);
   const live = new Map<string, KubeObject>();
   for (const kind of OWNED) {
     for (const found of world.caches[kind].by(INDEX.cluster, key)) {

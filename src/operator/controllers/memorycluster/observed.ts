@@ -26,6 +26,8 @@ export interface OperatorConfig {
   readonly userId: number | null;
   /** How long a volume waits for its node that has left Kubernetes: one that is only restarted is back by then. */
   readonly goneNodeMs: number;
+  /** For clusters that name no place; null: they have none. */
+  readonly backups: BackupPlace | null;
 }
 
 /** A certificate as it is in its Secret. */

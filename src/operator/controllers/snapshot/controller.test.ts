@@ -1,5 +1,6 @@
 /** A Snapshot from its creation to its end, over an API server, also with an operator that dies in between. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { parseDefaultPlace } from '#operator/api/default-place.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/certificates.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -143,6 +144,19 @@ test('its courier has a task, a certificate of its own and no more', async () =>
     kind: 'Snapshot',
     name: 'monday',
   });
+});
+
+test('of a cluster that names no place it goes to that of the operator', async () => {
+  const observed = serving();
+  put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
+  await look();
+  expect(ready()).toContain('NoPlace');
+  const place = parseDefaultPlace({ s3: { bucket: 'for-all' } });
+  const backups = place.ok ? place.value : null;
+  controller = new SnapshotController(world, { ...observed.operator, backups });
+  await look();
+  expect(atob(stringAt(at('Secret', COURIER), 'data', 'task.json'))).toContain('"for-all"');
+  expect(stringAt(at('Snapshot', 'monday'), 'status', 'backups', 's3', 'bucket')).toBe('for-all');
 });
 
 test('it is followed to its end, and cleared up behind when the result is safe', async () => {

@@ -2,6 +2,7 @@
  * Looks at one Snapshot. A result stands in the status before its courier is dismissed, which happens when that status
  * is seen: so none is lost, and nothing is done twice, wherever the operator is killed.
  */
+import { withDefaultPlace } from '#operator/api/default-place.ts';
 import type { MemoryCluster } from '#operator/api/kinds.ts';
 import { Couriers } from '#operator/controllers/courier/couriers.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/certificates.ts';
@@ -69,7 +70,10 @@ export class SnapshotController {
     return {
       generation,
       snapshot,
-      cluster: cluster === undefined ? null : parsed('MemoryCluster', cluster),
+      cluster:
+        cluster === undefined
+          ? null
+          : withDefaultPlace(parsed('MemoryCluster', cluster), this.#operator.backups),
       source,
       clusterDomain: this.#operator.clusterDomain,
       courier:

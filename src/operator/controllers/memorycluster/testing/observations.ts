@@ -61,6 +61,7 @@ export function created(input: ClusterInput = {}): Observed {
       nodeTypes: {},
       userId: 1000,
       goneNodeMs: 30 * 60_000,
+      backups: null,
     },
     object,
     cluster,
