@@ -129,7 +129,7 @@ function placeOf(value: string): BackupPlace | null {
     reason = errorMessage(error);
   }
   log.fatal({ value, reason }, '--backups must be what spec.backups of a cluster may be, as JSON');
-  process.exit(2);
+  return process.exit(2);
 }
 
 function serve(port: number): Server {
