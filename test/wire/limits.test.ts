@@ -2,10 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Cluster } from 'ioredis';
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
-import { Mutex } from 'redis-semaphore';
+import { Mutex, RedlockMutex } from 'redis-semaphore';
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
-import { aimAtPrimaryOf, killPrimaryOf, PATIENT, threeShards } from './programs.ts';
+import { aimAtPrimaryOf, killPrimaryOf, PATIENT, shardOf, threeShards } from './programs.ts';
 import { PythonProgram } from './python.ts';
 
 const shop = threeShards();
@@ -78,9 +78,15 @@ test.each([
   },
 );
 
-test('redis-semaphore: a lock is held by one at a time, though the primary fails', {
-  timeout: 240_000,
-}, async () => {
+const LOCK_TIMES = { lockTimeout: 30_000, acquireTimeout: 60_000 };
+/** Of keys in each of the three shards. */
+const TAGS = ['{a}', '{b}', '{c}'];
+
+/** Four workers count up `counter` under a lock; the primary of that key fails while one of them holds the lock. */
+async function countUnderLock(
+  counter: string,
+  lockOf: (client: Cluster) => Mutex | RedlockMutex,
+): Promise<void> {
   const SECTIONS = 60;
   await shop.ready();
   const clients = [openIoredis(shop, PATIENT), openIoredis(shop, PATIENT)];
@@ -88,19 +94,44 @@ test('redis-semaphore: a lock is held by one at a time, though the primary fails
   let mostHolders = 0;
   let sections = 0;
   const work = async (client: Cluster): Promise<void> => {
-    const mutex = new Mutex(client, '{stock}lock', { lockTimeout: 30_000, acquireTimeout: 60_000 });
+    const mutex = lockOf(client);
     while (sections < SECTIONS) {
       await mutex.acquire();
       mostHolders = Math.max(mostHolders, ++holders);
       // the others go on asking for the lock, which the next primary must know of
-      if (++sections === SECTIONS / 3) await killPrimaryOf(shop, '{stock}lock');
-      const stock = Number(await client.get('{stock}'));
-      await client.set('{stock}', stock + 1);
+      if (++sections === SECTIONS / 3) await killPrimaryOf(shop, counter);
+      const count = Number(await client.get(counter));
+      await client.set(counter, count + 1);
       holders--;
       await mutex.release();
     }
   };
   await Promise.all([...clients, ...clients].map(work));
   expect(mostHolders).toBe(1);
-  expect(await clients[0].get('{stock}')).toBe(`${sections}`);
+  expect(await clients[0].get(counter)).toBe(`${sections}`);
+}
+
+test('redis-semaphore: a lock is held by one at a time, though the primary fails', {
+  timeout: 240_000,
+}, async () => {
+  await countUnderLock('{stock}', (client) => new Mutex(client, '{stock}lock', LOCK_TIMES));
+});
+
+test('Redlock with the cluster as its one server: held by one at a time, though the primary fails', {
+  timeout: 240_000,
+}, async () => {
+  await countUnderLock(
+    '{seats}',
+    (client) => new RedlockMutex([client], '{seats}lock', LOCK_TIMES),
+  );
+});
+
+test('Redlock with each shard as a server: held by one at a time, though a primary fails', {
+  timeout: 240_000,
+}, async () => {
+  expect(new Set(TAGS.map(shardOf)).size).toBe(3);
+  await countUnderLock(TAGS[0], () => {
+    const servers = TAGS.map((keyPrefix) => openIoredis(shop, { ...PATIENT, keyPrefix }));
+    return new RedlockMutex(servers, 'lock', LOCK_TIMES);
+  });
 });
