@@ -4,6 +4,9 @@
  * They go by shard or member, whatever pods and addresses these have at the time. What is not there at present (a
  * cluster that is suspended or deleted, a shard that is not formed yet) raises none, and neither does what nobody
  * writes to.
+ *
+ * A range keeps an expression true for its length after the cause is gone. So that `for` does not run out on that
+ * alone, an alert with ranges either needs one of at most half its `for`, or fires at once.
  */
 import type { Alert } from './alert.ts';
 
@@ -30,6 +33,13 @@ const inTouch = `max by (${SHARD}) (holdfast_voters_in_touch)`;
 const room = 'holdfast_log_room_bytes';
 const used = 'holdfast_memory_used_bytes';
 const limit = `max by (${SHARD}) (holdfast_maxmemory_bytes)`;
+const restarts = (range: string): string =>
+  `sum by (${MEMBER}) (changes(process_start_time_seconds{memorycluster!=""}[${range}]))`;
+
+// What is gone in 4 hours shrinks by 6 % in a quarter of an hour. A third of that counts as going on; it is read off
+// the extremes, which snapshots and expiry do not disturb as they do a slope.
+const diskStillFills = `min by (${MEMBER}) (min_over_time(${room}[15m])) < 0.98 * min by (${MEMBER}) (min_over_time(${room}[15m] offset 15m))`;
+const memoryStillFills = `${limit} - max by (${SHARD}) (max_over_time(${used}[15m])) < 0.98 * (${limit} - max by (${SHARD}) (max_over_time(${used}[15m] offset 15m)))`;
 
 export const MEMBER_ALERTS: readonly Alert[] = [
   {
@@ -84,13 +94,13 @@ and ${inTouch} <= floor(${voters} / 2) + 1`,
     name: 'HoldfastWritesRefused',
     severity: 'critical',
     for: '5m',
-    expression: `sum by (${SHARD}, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[5m])) > 0`,
+    expression: `sum by (${SHARD}, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[2m])) > 0`,
     summary: `${SHARD_NAME} refuses writes`,
     description:
       'Clients get {{ $labels.code }}, while reads and deletes go on. OOM: the memory is full (holdfast_database_memory_usage_percentage near 100), or the disks are (holdfast_log_room_bytes near 0). NOREPLICAS: no majority of the disks has taken a write for a second.',
     runbook: {
       means:
-        'Commands that need memory are answered with an error, so data of your programs is not stored.',
+        'Commands that need memory are answered with an error, so data of your programs is not stored. That has gone on for more than three minutes, without a pause of two.',
       look: [
         '`holdfast_database_memory_usage_percentage` near 100: the memory is full.',
         '`holdfast_log_room_bytes` near 0: the disks are full. The primary and a majority of the members need room.',
@@ -101,7 +111,8 @@ and ${inTouch} <= floor(${voters} / 2) + 1`,
         'Disk: raise `storage.size`, if the StorageClass can expand volumes.',
         'More shards (`numShards`) share out both, but moving slots takes a while.',
       ],
-      leave: 'Never: it ends when writes are taken again, or when nobody tries any more.',
+      leave:
+        'Never: it ends within two minutes when writes are taken again, or when nobody tries any more.',
     },
   },
   {
@@ -111,6 +122,7 @@ and ${inTouch} <= floor(${voters} / 2) + 1`,
     expression: `(
   min by (${MEMBER}) (${room}) < 0.9 * min by (${MEMBER}) (min_over_time(${room}[1d] offset 1h))
   and min by (${MEMBER}) (predict_linear(${room}[1h], 4 * 3600)) <= 0
+  and ${diskStillFills}
 )
 or min by (${MEMBER}) (${room} and holdfast_log_disk_size_bytes > 0) == 0`,
     summary: `The disk of ${MEMBER_NAME} is full within 4 hours`,
@@ -128,7 +140,8 @@ or min by (${MEMBER}) (${room} and holdfast_log_disk_size_bytes > 0) == 0`,
         'Raise `storage.size` (and `transactionLog.storage.size`, where it is set): volumes are expanded while members run, if the StorageClass can do that.',
         'If not, delete keys. The disk gets its room back with the next two snapshots.',
       ],
-      leave: 'A large import that will end before: the alert ends within an hour after it.',
+      leave:
+        'A large import that will end before: the alert ends within a quarter of an hour after it.',
     },
   },
   {
@@ -138,6 +151,7 @@ or min by (${MEMBER}) (${room} and holdfast_log_disk_size_bytes > 0) == 0`,
     expression: `(
   max by (${SHARD}) (${used}) > 1.05 * max by (${SHARD}) (max_over_time(${used}[1d] offset 1h))
   and max by (${SHARD}) (predict_linear(${used}[1h], 4 * 3600)) > ${limit}
+  and ${memoryStillFills}
   or max by (${SHARD}) (${used}) > 0.97 * ${limit}
 )
 and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
@@ -156,18 +170,23 @@ and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
         'More shards (`numShards`), where keys are spread over slots.',
         'For a cache set `maxmemory-policy` in `parameters`.',
       ],
-      leave: 'An import that will end before.',
+      leave: 'An import that will end before: the alert ends within a quarter of an hour after it.',
     },
   },
   {
     name: 'HoldfastMemberUnstable',
     severity: 'warning',
-    for: '10m',
+    for: '1m',
+    // between two starts a member tells nothing, so there it is enough that its shard exists
     expression: `(
-  sum by (${MEMBER}) (changes(process_start_time_seconds{memorycluster!=""}[1h])) > 4
-  or count by (${MEMBER}) (count by (${MEMBER}, member_id) (last_over_time(holdfast_info{member_id!=""}[1d]))) > 2
+  ${restarts('1h')} > 4
+  and ${restarts('15m')} > 0
+  and on (${SHARD}) holdfast_info
 )
-and count by (${MEMBER}) (holdfast_info)`,
+or (
+  count by (${MEMBER}) (count by (${MEMBER}, member_id) (last_over_time(holdfast_info{member_id!=""}[1d]))) > 2
+  and on (${MEMBER}) holdfast_info
+)`,
     summary: `${MEMBER_NAME} is restarted or replaced again and again`,
     description:
       'It ran anew more than 4 times within an hour, or lost its disk twice within a day. The shard serves without it, with less to fall back on. Why it ended: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 --previous --tail=20',
@@ -183,7 +202,8 @@ and count by (${MEMBER}) (holdfast_info)`,
         'Do what the last line of its log says. A disk that fails wants another volume: delete claim and pod, and the operator makes a new member.',
         'If members do it since an upgrade, set `image` of the clusters that still run to the version of before. Members do not go back ([UPGRADING.md](UPGRADING.md)).',
       ],
-      leave: 'While you restart members by hand.',
+      leave:
+        'While you restart members by hand. It ends a quarter of an hour after the last restart, or a day after the first of the two disks was lost.',
     },
   },
   {

@@ -160,6 +160,17 @@ const NO_MEMBERS = Object.fromEntries(
 /** Room that falls from 10 GB to 4 GB in each hour, and is there again. */
 const SAWTOOTH = '10e9 8e9 6e9 4e9 '.repeat(60).trim();
 
+/** The same fires at each minute of a time. */
+function throughout(first: number, last: number, ...alerts: string[]): Scenario['fires'] {
+  const minutes = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+  return Object.fromEntries(minutes.map((minute) => [`${minute}m`, alerts]));
+}
+
+/** Values of so many minutes. */
+function byMinute(minutes: number, valueAt: (minute: number) => number): Values {
+  return Array.from({ length: minutes }, (_, minute) => valueAt(minute)).join(' ');
+}
+
 const SCENARIOS: readonly Scenario[] = [
   {
     what: 'nothing fires in a cluster that is idle and well',
@@ -244,12 +255,17 @@ const SCENARIOS: readonly Scenario[] = [
   {
     what: 'WritesRefused: again and again, until there is room',
     series: { 'errors_total 001': '0x5 0+10x15 150x20' },
-    fires: { '9m': [], '15m': [`HoldfastWritesRefused ${SHARD} code=OOM`], '30m': [] },
+    fires: { '9m': [], '15m': [`HoldfastWritesRefused ${SHARD} code=OOM`], '23m': [] },
   },
   {
     what: 'WritesRefused: one program that tried once is none',
     series: { 'errors_total 001': '0x5 20x30' },
     fires: { '8m': [], '11m': [], '15m': [] },
+  },
+  {
+    what: 'WritesRefused: three minutes of it are none, neither then nor later',
+    series: { 'errors_total 001': '0x5 10+10x2 30x30' },
+    fires: throughout(5, 25),
   },
   {
     what: 'DiskFullSoon: there is less room than ever and it goes on, until the disk is larger',
@@ -272,6 +288,18 @@ const SCENARIOS: readonly Scenario[] = [
     stepMinutes: 15,
     series: { 'log_room_bytes 001': SAWTOOTH },
     fires: { '1h45m': [], '10h45m': [], '1d45m': [], '1d1h30m': [], '2d45m': [] },
+  },
+  {
+    what: 'DiskFullSoon: an import of ten minutes is none, neither then nor later',
+    series: { 'log_room_bytes 001': '10e9x90 10e9-0.5e9x10 5e9-1e6x90' },
+    fires: throughout(90, 180),
+  },
+  {
+    what: 'DiskFullSoon: snapshots that give some room back do not hide that it fills',
+    series: {
+      'log_room_bytes 001': `10e9x90 ${byMinute(120, (at) => 10e9 - at * 5e7 - (at % 10) * 1e8)}`,
+    },
+    fires: throughout(170, 210, `HoldfastDiskFullSoon ${SHARD} ${PRIMARY}`),
   },
   {
     what: 'MemoryFullSoon: it grows as never before, until there is more',
@@ -298,6 +326,35 @@ const SCENARIOS: readonly Scenario[] = [
     // fourteen hours without, then ten hours up by 2.3 GB
     series: { 'memory_used_bytes 001': '1e9x55 1e9+0.06e9x39 '.repeat(3).trim() },
     fires: { '1d20h': [], '1d23h45m': [], '2d23h': [] },
+  },
+  {
+    what: 'MemoryFullSoon: an import of ten minutes is none, neither then nor later',
+    series: { 'memory_used_bytes 001': '1e9x90 1e9+0.15e9x10 2.5e9+1e5x90' },
+    fires: throughout(90, 180),
+  },
+  {
+    what: 'MemoryFullSoon: a batch every quarter of an hour, until one stays away',
+    series: {
+      'memory_used_bytes 001': `1e9x89 ${byMinute(120, (at) => 1.25e9 + Math.floor(at / 15) * 0.25e9)} 3e9x30`,
+    },
+    fires: { ...throughout(170, 209, `HoldfastMemoryFullSoon ${SHARD}`), '211m': [] },
+  },
+  {
+    what: 'MemberUnstable: it is told when it happens, and not for long after',
+    series: { 'process_start_time_seconds 002': '100x5 400+60x4 640x70' },
+    fires: {
+      '9m': [],
+      '11m': [`HoldfastMemberUnstable ${SHARD} member=shop-0001-002`],
+      ...throughout(26, 70),
+    },
+  },
+  {
+    what: 'MemberUnstable: it goes on while the kubelet waits with the next start',
+    series: {
+      'process_start_time_seconds 002': [...Array(12).keys()].join(' stale _x3 '),
+      'info 002': '1 stale _x3 '.repeat(12).trim(),
+    },
+    fires: throughout(27, 55, `HoldfastMemberUnstable ${SHARD} member=shop-0001-002`),
   },
   {
     what: 'MemberUnstable: a process that ends soon after each start, until it stays',

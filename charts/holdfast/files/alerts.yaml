@@ -27,7 +27,7 @@ groups:
           description: "{{ $value }} members are left, just the majority that writes need. Clients feel nothing yet. See which one is missing, and why: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastmajorityatrisk
       - alert: HoldfastWritesRefused
-        expr: sum by (cluster, namespace, memorycluster, shard, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[5m])) > 0
+        expr: sum by (cluster, namespace, memorycluster, shard, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[2m])) > 0
         for: 5m
         labels:
           severity: critical
@@ -40,6 +40,7 @@ groups:
           (
             min by (cluster, namespace, memorycluster, shard, member) (holdfast_log_room_bytes) < 0.9 * min by (cluster, namespace, memorycluster, shard, member) (min_over_time(holdfast_log_room_bytes[1d] offset 1h))
             and min by (cluster, namespace, memorycluster, shard, member) (predict_linear(holdfast_log_room_bytes[1h], 4 * 3600)) <= 0
+            and min by (cluster, namespace, memorycluster, shard, member) (min_over_time(holdfast_log_room_bytes[15m])) < 0.98 * min by (cluster, namespace, memorycluster, shard, member) (min_over_time(holdfast_log_room_bytes[15m] offset 15m))
           )
           or min by (cluster, namespace, memorycluster, shard, member) (holdfast_log_room_bytes and holdfast_log_disk_size_bytes > 0) == 0
         for: 30m
@@ -54,6 +55,7 @@ groups:
           (
             max by (cluster, namespace, memorycluster, shard) (holdfast_memory_used_bytes) > 1.05 * max by (cluster, namespace, memorycluster, shard) (max_over_time(holdfast_memory_used_bytes[1d] offset 1h))
             and max by (cluster, namespace, memorycluster, shard) (predict_linear(holdfast_memory_used_bytes[1h], 4 * 3600)) > max by (cluster, namespace, memorycluster, shard) (holdfast_maxmemory_bytes)
+            and max by (cluster, namespace, memorycluster, shard) (holdfast_maxmemory_bytes) - max by (cluster, namespace, memorycluster, shard) (max_over_time(holdfast_memory_used_bytes[15m])) < 0.98 * (max by (cluster, namespace, memorycluster, shard) (holdfast_maxmemory_bytes) - max by (cluster, namespace, memorycluster, shard) (max_over_time(holdfast_memory_used_bytes[15m] offset 15m)))
             or max by (cluster, namespace, memorycluster, shard) (holdfast_memory_used_bytes) > 0.97 * max by (cluster, namespace, memorycluster, shard) (holdfast_maxmemory_bytes)
           )
           and max by (cluster, namespace, memorycluster, shard) (holdfast_maxmemory_bytes) > 0 and max by (cluster, namespace, memorycluster, shard) (holdfast_eviction_enabled) == 0
@@ -68,10 +70,14 @@ groups:
         expr: |-
           (
             sum by (cluster, namespace, memorycluster, shard, member) (changes(process_start_time_seconds{memorycluster!=""}[1h])) > 4
-            or count by (cluster, namespace, memorycluster, shard, member) (count by (cluster, namespace, memorycluster, shard, member, member_id) (last_over_time(holdfast_info{member_id!=""}[1d]))) > 2
+            and sum by (cluster, namespace, memorycluster, shard, member) (changes(process_start_time_seconds{memorycluster!=""}[15m])) > 0
+            and on (cluster, namespace, memorycluster, shard) holdfast_info
           )
-          and count by (cluster, namespace, memorycluster, shard, member) (holdfast_info)
-        for: 10m
+          or (
+            count by (cluster, namespace, memorycluster, shard, member) (count by (cluster, namespace, memorycluster, shard, member, member_id) (last_over_time(holdfast_info{member_id!=""}[1d]))) > 2
+            and on (cluster, namespace, memorycluster, shard, member) holdfast_info
+          )
+        for: 1m
         labels:
           severity: warning
         annotations:
