@@ -261,13 +261,16 @@ test('async: an idle time is not the age of a write', () => {
 });
 
 test('async: a write that never left the open batch counts too', () => {
-  const { shard, primary, client } = stuckShard(10);
+  const limits = { asyncLossBoundMs: BOUND_MS, diskStallMs: 50 };
+  // nobody to hand over to
+  const kinds = ['data', 'log', 'log'] as const;
+  const shard = new SimShard({ seed: 10, kinds, durability: 'async', limits });
+  const primary = shard.ready();
+  const client = shard.connect(primary);
   primary.disk.stuck = true;
-  // the first batch is closed at once, the second waits for this member's own disk
+  // the first batch is closed at once, the second waits for this member's own disk, which counts as stalled by then
   client.command('SET', 'a', '1');
-  pass(shard, 20);
-  for (const place of shard.members) if (place !== primary) place.disk.stuck = false;
-  pass(shard, BOUND_MS / 2 - 30);
+  pass(shard, 2 * limits.diskStallMs);
   client.command('SET', 'b', '1');
   pass(shard, BOUND_MS / 2 - 20);
   client.command('SET', 'c', '1');

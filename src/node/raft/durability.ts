@@ -9,12 +9,14 @@
  * member's present log is on its disk, whatever the disk is still busy with; 0 while a restart of the log is not.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Entry } from './entry.ts';
+import { type Entry, entryBytes } from './entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Message } from './message.ts';
 import type { Persist } from './ready.ts';
 
 export class Durability {
+  /** Of the entries in units that the disk has, and has not reported. */
+  unsyncedBytes = 0;
   #durableIndex: number;
   /** What the next unit will hold. */
   #hardStateDue = false;
@@ -22,7 +24,7 @@ export class Durability {
   #truncateFrom: number | null = null;
   #entries: Entry[] = [];
   /** Units handed to the disk, oldest first. `lastIndex`: what the log's end on disk will be, 0 = as before. */
-  readonly #writing: { readonly seq: number; lastIndex: number }[] = [];
+  readonly #writing: { readonly seq: number; readonly bytes: number; lastIndex: number }[] = [];
   #seq = 0;
   #persistedSeq = 0;
   /** The last unit with a hard state. */
@@ -101,7 +103,10 @@ export class Durability {
     };
     const lastIndex =
       entries.length > 0 ? entries[entries.length - 1].index : (this.#restart?.index ?? 0);
-    this.#writing.push({ seq: this.#seq, lastIndex });
+    let bytes = 0;
+    for (const entry of entries) bytes += entryBytes(entry);
+    this.unsyncedBytes += bytes;
+    this.#writing.push({ seq: this.#seq, bytes, lastIndex });
     if (this.#hardStateDue) this.#hardStateSeq = this.#seq;
     this.#hardStateDue = false;
     this.#restart = null;
@@ -122,6 +127,7 @@ export class Durability {
     const unit = this.#writing.shift();
     invariant(unit !== undefined && unit.seq === seq, 'units are persisted in order');
     this.#persistedSeq = seq;
+    this.unsyncedBytes -= unit.bytes;
     this.#durableIndex = Math.max(this.#durableIndex, unit.lastIndex);
     let count = 0;
     while (count < this.#held.length && this.#held[count].seq <= seq) count++;

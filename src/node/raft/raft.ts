@@ -108,6 +108,11 @@ export class Raft {
     return this.#core.durability.durableIndex;
   }
 
+  /** Bytes of the entries that were handed to this member's disk, and are not durable there yet. */
+  get unsyncedBytes(): number {
+    return this.#core.durability.unsyncedBytes;
+  }
+
   /** Bytes of the entries kept in memory. */
   get cachedBytes(): number {
     return this.#core.log.cachedBytes;

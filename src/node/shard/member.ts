@@ -90,9 +90,8 @@ export class Member {
   readonly #formatEntries: FormatEntries;
   readonly #pulse: PulseWatch;
   readonly #lastIndexAtStart: number;
-  /** Disk requests handed out, and known to be durable, by their rising `seq`. */
-  #persistSeq = 0;
-  #persistedSeq = 0;
+  /** The own disk has not got on for `diskStallMs`, as of the last tick. */
+  #diskIsStalled = false;
   /** Monotonic time of the last tick. */
   #tickedMs = 0;
 
@@ -150,6 +149,7 @@ export class Member {
     // what the disk finished while this thread was busy is heard of after this: what was late a tick ago counts
     const unsyncedMs = this.#ports.disk.oldestUnsyncedMs(this.#tickedMs);
     const stalled = unsyncedMs > this.#options.limits.diskStallMs;
+    this.#diskIsStalled = stalled;
     this.#tickedMs = now;
     this.raft.setFreeToStand(!stalled && !this.generations.isOver);
     this.raft.setStandDelay(standDelayOf(this.#options, this.applier.rebuilding));
@@ -215,7 +215,6 @@ export class Member {
 
   /** The disk requests up to `seq` are durable. */
   persisted(seq: number): void {
-    this.#persistedSeq = seq;
     this.raft.persisted(seq, this.#ports.clock.monotonicMs());
     this.host.blocked.news = true;
     this.#ports.wakeAtOnce();
@@ -424,17 +423,23 @@ export class Member {
     this.#drainRaft();
   }
 
+  /** Bytes that are kept until a majority has them, or until the own disk has: the larger of the two. */
+  get inFlightBytes(): number {
+    return Math.max(this.batches.inFlightBytes, this.raft.unsyncedBytes);
+  }
+
   /** Clients are read no further, since too much waits for its commit. */
   get #throttled(): boolean {
     const { overloaded, lossBound } = this.host;
     return overloaded || (lossBound?.isNear(this.#tickedMs) ?? false);
   }
 
-  /** One batch is being synced while the next collects. */
+  /** A batch collects until the one before it is on the own disk or on a majority's, whichever comes first. */
   get #batchIsDue(): boolean {
     const wanted = this.keyspace.effects.length > 0 || this.batches.awaited;
     if (!wanted || this.host.runner.scripts.paused) return false;
-    return this.#persistSeq === this.#persistedSeq && !this.#collects;
+    const othersAreDone = this.batches.inFlightCount === 0 && !this.#diskIsStalled;
+    return (this.raft.unsyncedBytes === 0 || othersAreDone) && !this.#collects;
   }
 
   /** The open batch is to take in more, as nobody waits for its commit: not even who reads at a replica. */
@@ -482,9 +487,7 @@ export class Member {
       if (fetch !== null) {
         this.snapshots.want(fetch, fetch.from, this.#ports.clock.monotonicMs());
       }
-      if (ready.persist === null) continue;
-      this.#persistSeq = ready.persist.seq;
-      this.#ports.disk.persist(ready.persist);
+      if (ready.persist !== null) this.#ports.disk.persist(ready.persist);
     }
   }
 

@@ -313,7 +313,7 @@ export class ServingHost implements SessionHost, Clients {
     this.#member.closeLargeBatch();
     // much was written in this turn, which may have taken long
     if (effects.length === 0 && !this.waitsForCommit) this.turnMs = this.clock.monotonicMs();
-    const { inFlightBytes } = this.#member.batches;
+    const { inFlightBytes } = this.#member;
     if (inFlightBytes > this.#limits.maxInFlightBytes) this.overloaded = true;
   }
 
@@ -577,7 +577,7 @@ export class ServingHost implements SessionHost, Clients {
 
   #judgeLoad(): void {
     const { maxInFlightBytes, maxWithheldBytes } = this.#limits;
-    const { inFlightBytes } = this.#member.batches;
+    const { inFlightBytes } = this.#member;
     if (inFlightBytes > maxInFlightBytes || this.withheldBytes > maxWithheldBytes) {
       this.overloaded = true;
     } else if (
