@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
+import { withConstantFunctions } from './src/build/constant-functions.ts';
 import { withPlainFields } from './src/build/plain-fields.ts';
 
 /** Shares no file with others: what comes from another module is looked up at each use, and is no constant to V8. */
@@ -65,6 +66,11 @@ const plainFields: Plugin = {
   },
 };
 
+const constantFunctions: Plugin = {
+  name: 'constant functions',
+  renderChunk: (code, { fileName }) => withConstantFunctions(fileName, code),
+};
+
 const assets: Plugin = {
   name: 'assets',
   generateBundle() {
@@ -92,7 +98,11 @@ export function buildsInto(dir: string): BuildOptions[] {
       output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
       plugins: [plainFields, narrowText, assets],
     },
-    { ...of([MEMBER]), output: { dir, comments: false }, plugins: [plainFields, narrowText] },
+    {
+      ...of([MEMBER]),
+      output: { dir, comments: false },
+      plugins: [plainFields, constantFunctions, narrowText],
+    },
   ];
 }
 

@@ -1,0 +1,30 @@
+import { runInNewContext } from 'node:vm';
+import { expect, test } from 'vitest';
+import { withConstantFunctions } from './constant-functions.ts';
+
+test.for([
+  [
+    'a function is called before it stands',
+    'const n = twice(2); function twice(n) { return 2 * n; } n;',
+    4,
+  ],
+  [
+    'it has its name, and calls itself',
+    'function f(n) { return n ? f(n - 1) : f.name; } f(3);',
+    'f',
+  ],
+  [
+    'generators and what is asynchronous, behind wide characters',
+    `const wide = '→ 😀'; function* g() { yield wide; } async function a() {} [...g(), typeof a().then].join();`,
+    '→ 😀,function',
+  ],
+  ['other variables change', 'var One = class { n = 1; }; var n = 1; n += new One().n;', 2],
+] as const)('a program does what it did: %s', ([, code, expected]) => {
+  expect(runInNewContext(code)).toBe(expected);
+  expect(runInNewContext(withConstantFunctions('one.js', code))).toBe(expected);
+});
+
+test.for(['function one() {}', 'var one = class {};'])('%s is a constant', (code) => {
+  const changing = withConstantFunctions('one.js', `${code} one = 1;`);
+  expect(() => void runInNewContext(changing)).toThrow('Assignment to constant');
+});
