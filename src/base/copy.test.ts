@@ -80,3 +80,9 @@ test('a byte range moves, and clears to nothing', () => {
   range.clear();
   expect([range.bytes.length, range.length]).toEqual([0, 0]);
 });
+
+test('the arrays that a script and its commands use in turns keep their views', () => {
+  const arrays = Array.from({ length: 6 }, () => new Uint8Array(8));
+  const views = arrays.map(viewOf);
+  for (let turn = 0; turn < 1000; turn++) expect(viewOf(arrays[turn % 6])).toBe(views[turn % 6]);
+});

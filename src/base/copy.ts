@@ -75,30 +75,53 @@ export function tailOf(view: DataView, start: number, count: number): number {
 /** A larger array is a request or a value of its own size, which must not outlive its use: 512 MiB, maybe. */
 const LARGEST_REMEMBERED_BYTES = 16 * 1024 * 1024;
 
-// The arrays that views were made of last. Most callers give the socket's read buffer, always the same. A hit writes
-// nothing, as callers often ask for two in turns.
-let lastBytes: Uint8Array = new Uint8Array(0);
-let lastView: DataView = new DataView(lastBytes.buffer);
-let olderBytes = lastBytes;
-let olderView = lastView;
-let oldestBytes = lastBytes;
-let oldestView = lastView;
+/** The socket's buffer, a script's memory, and those in which commands put something together. A power of two. */
+const REMEMBERED = 8;
+/** One of so many arrays that had to be searched for is looked at first from then on: mostly, a much used one. */
+const FAVOUR_EVERY = 61;
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
+const arrays = Array.from({ length: REMEMBERED }, () => NO_BYTES);
+const views = arrays.map(() => NO_VIEW);
+/** Fields, because compiled code checks a variable at each use. */
+const known = {
+  first: NO_BYTES,
+  firstView: NO_VIEW,
+  second: NO_BYTES,
+  secondView: NO_VIEW,
+  newest: 0,
+  searches: 0,
+};
 
 /** A DataView of the same bytes as `bytes`; the one made before if that was lately. */
 export function viewOf(bytes: Uint8Array): DataView {
-  if (bytes === lastBytes) return lastView;
-  return bytes === olderBytes ? olderView : rareViewOf(bytes);
+  if (bytes === known.first) return known.firstView;
+  return bytes === known.second ? known.secondView : searchView(bytes);
 }
 
-function rareViewOf(bytes: Uint8Array): DataView {
-  if (bytes === oldestBytes) return oldestView;
+function searchView(bytes: Uint8Array): DataView {
+  let at = 0;
+  while (at < REMEMBERED && arrays[at] !== bytes) at++;
+  if (at === REMEMBERED) return makeView(bytes);
+  if (++known.searches === FAVOUR_EVERY) favour(at);
+  return views[at];
+}
+
+function makeView(bytes: Uint8Array): DataView {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.byteLength > LARGEST_REMEMBERED_BYTES) return view;
-  oldestBytes = olderBytes;
-  oldestView = olderView;
-  olderBytes = lastBytes;
-  olderView = lastView;
-  lastBytes = bytes;
-  lastView = view;
+  known.newest = (known.newest + 1) & (REMEMBERED - 1);
+  arrays[known.newest] = bytes;
+  views[known.newest] = view;
+  favour(known.newest);
   return view;
+}
+
+function favour(at: number): void {
+  known.searches = 0;
+  known.second = known.first;
+  known.secondView = known.firstView;
+  known.first = arrays[at];
+  known.firstView = views[at];
 }
