@@ -4,7 +4,7 @@
  * tree has them, whose scores are the milliseconds.
  *
  *     anchor    [first][last][nodes][of its owner][top][height], the last two as score-tree.ts has them; top 0: no tree
- *     node      [next][previous][16][end][key, 16 bytes][count][start][4 words of its owner], then items
+ *     node      [next][previous][16][end][key, 16 bytes][count][start][6 words of its owner], then items
  *
  * `start` and `end` are the bytes of the node that items take; between the header and `start` its owner may keep more.
  *

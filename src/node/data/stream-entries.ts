@@ -4,7 +4,7 @@
  *
  *     node      [header][names][gap][entries]; own words: entries that were ever put there, where the last one starts,
  *               and where each QUARTER-th that was put there does, as four u16, as far as that is known, else 0; bytes
- *               that it would have in Redis (listpack-bytes.ts)
+ *               that it would have in Redis (listpack-bytes.ts); where the one starts that a search passed last, or 0
  *     names     [count], then of each [length][bytes]
  *     entry     [bytes after this][flags][id][content]
  *     id        [ms above the key's][sequence number, above the key's if the ms are the same]; WIDE: 16 bytes
@@ -26,6 +26,7 @@ const EVER = OWN;
 const LAST_AT = OWN + 1;
 const MARKS = OWN + 2;
 const LISTED = OWN + 4;
+const PASSED_AT = OWN + 5;
 /** An entry with a mark comes after so many others. */
 const QUARTER = 20;
 const MOST_MARKS = 4;
@@ -355,6 +356,7 @@ export class StreamEntries {
     while (at < end) {
       const next = this.#readHead(node, at);
       if (this.#compareHere(id) >= 0) return at;
+      this.#chain.setWord(node, PASSED_AT, at);
       at = next;
     }
     return at;
@@ -362,15 +364,22 @@ export class StreamEntries {
 
   /** Where an entry starts from which on it is enough to look for an id. */
   #markBefore(node: number, id: StreamId): number {
-    const start = this.#chain.word(node, START);
+    let start = this.#chain.word(node, START);
+    // most readers go on where one of them has stopped
+    const passed = this.#chain.word(node, PASSED_AT);
+    if (passed > start) {
+      this.#readHead(node, passed);
+      if (this.#compareHere(id) <= 0) start = passed;
+    }
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
-    for (let i = MOST_MARKS - 1; i >= 0; i--) {
+    for (let i = 0; i < MOST_MARKS; i++) {
       const at = view.getUint16(marks + i * 2, true);
-      // 0, or in the gap
+      // 0, in the gap, or passed
       if (at <= start) continue;
       this.#readHead(node, at);
-      if (this.#compareHere(id) <= 0) return at;
+      if (this.#compareHere(id) > 0) break;
+      start = at;
     }
     return start;
   }
@@ -388,6 +397,7 @@ export class StreamEntries {
   #unmark(node: number): void {
     this.#chain.setWord(node, MARKS, 0);
     this.#chain.setWord(node, MARKS + 1, 0);
+    this.#chain.setWord(node, PASSED_AT, 0);
   }
 
   /** Reads size, flags and id of an entry; returns where the next one starts. */

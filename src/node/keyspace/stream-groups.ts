@@ -326,7 +326,7 @@ export class StreamGroups {
         stream?.beforePending(groups.name, id);
         this.#give(key, keyStart, keyEnd, id, nowMs, 1);
       }
-      more = entries.next();
+      more = i + 1 < count && entries.next();
     }
     if (store.keeping) {
       this.#keep(UNDO.streamUndeliver, key, keyStart, keyEnd);

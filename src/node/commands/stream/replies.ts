@@ -41,22 +41,26 @@ export function replyEntry({ keyspace, reply }: CommandContext): void {
   }
 }
 
-/** Up to `most` entries from `from` to `to`, both inclusive; returns how many there are. */
+/** Up to `most` entries from `from` to `to`, both inclusive. */
 export function replyEntries(
   context: CommandContext,
   from: StreamId,
   to: StreamId,
   most: number,
-): number {
+): void {
+  if (most > 0 && context.keyspace.streams.seek(from)) replyFromHere(context, to, most);
+  else context.reply.array(0);
+}
+
+/** The same from the entry gone to on, and `most` is at least 1; returns how many there are. */
+export function replyFromHere(context: CommandContext, to: StreamId, most: number): number {
   const { keyspace, reply } = context;
   const { streams } = keyspace;
   const at = reply.beginArray();
   let count = 0;
-  let isThere = streams.seek(from);
-  while (isThere && count < most && streams.id.compare(to) <= 0) {
+  while (streams.id.compare(to) <= 0) {
     replyEntry(context);
-    count++;
-    isThere = streams.next();
+    if (++count >= most || !streams.next()) break;
   }
   reply.endArray(at, count);
   return count;

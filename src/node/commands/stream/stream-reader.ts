@@ -9,7 +9,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { mostMoved, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { ReadOptions } from './read-options.ts';
-import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
+import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
 
 const DOLLAR = 0x24;
 const GREATER = 0x3e;
@@ -123,7 +123,7 @@ export class StreamReader implements BlockedCommand {
     if (!from.increment()) return false;
     if (!keyspace.streams.seek(from)) return false;
     beginStream(context, keysAt + i);
-    const count = replyEntries(context, from, HIGHEST, most);
+    const count = replyFromHere(context, HIGHEST, most);
     if (groupAt > 0) this.#deliver(context, i, count);
     return true;
   }
