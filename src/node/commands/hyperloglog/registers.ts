@@ -129,6 +129,12 @@ function lengthOfRun(bytes: Uint8Array, at: number, end: number): number {
   return (((first & 63) << 8) | (at + 1 < end ? bytes[at + 1] : 0)) + 1;
 }
 
+/** By the first byte of a run: twice its length without what a second byte adds, and 1 more if it has one. */
+const SHAPES = Int32Array.from(
+  { length: 256 },
+  (_, first) => 2 * lengthOfRun(Uint8Array.of(first), 0, 1) + sizeOfRun(first) - 1,
+);
+
 /** `HYLL`, sparse, a count of 0 that is right, and one run of zeros. */
 const EMPTY = new Uint8Array(HEADER_BYTES + 2);
 EMPTY.set([0x48, 0x59, 0x4c, 0x4c, SPARSE]);
@@ -216,11 +222,15 @@ export class Registers {
     let previous = at;
     let first = 0;
     let count = 0;
-    for (; at < end; at += sizeOfRun(bytes[at])) {
-      count = lengthOfRun(bytes, at, end);
+    while (at < end) {
+      // without a branch on the kind of run, which no processor can foresee
+      const shape = SHAPES[bytes[at]];
+      const isLong = shape & 1;
+      count = (shape >> 1) + ((at + 1 < end ? bytes[at + 1] : 0) & -isLong);
       if (register < first + count) break;
       previous = at;
       first += count;
+      at += 1 + isLong;
     }
     if (at >= end) return null;
     const old = valueOfRun(bytes[at]);
