@@ -5,9 +5,9 @@ import { Expiry } from './expiry.ts';
 
 const STANDING = { monotonicMs: () => 0, wallMs: () => 0 };
 
-function fill(keyspace: Keyspace, count: number): void {
+function fill(keyspace: Keyspace, count: number, turn = 0): void {
   for (let i = 0; i < count; i++) {
-    const key = utf8(`key:${i}`);
+    const key = utf8(`key:${turn}:${i}`);
     keyspace.setString(key, 0, key.length, key, 0, key.length, 1);
   }
 }
@@ -28,4 +28,29 @@ test('a tick does more while keys past their time are left, and as much as its e
   expect(deletedIn(2)).toEqual([2000, 1000]);
   fill(keyspace, 7000);
   expect(deletedIn(2, 10)).toEqual([6000, 1000]);
+});
+
+test('keys go as fast as they come when long turns make ticks rare', () => {
+  const keyspace = new Keyspace({ hashSeed: [1, 2] });
+  let nowMs = 0;
+  const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });
+  keyspace.nowMs = 2;
+  for (let turn = 0; turn < 6; turn++) {
+    fill(keyspace, 20_000, turn);
+    nowMs += 50;
+    expiry.tick(1);
+    expect(keyspace.size).toBeLessThan(20_000);
+  }
+});
+
+test('a rest with nothing left to do is not made up for', () => {
+  const keyspace = new Keyspace({ hashSeed: [1, 2] });
+  let nowMs = 0;
+  const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });
+  expiry.tick(1);
+  fill(keyspace, 5000);
+  keyspace.nowMs = 2;
+  nowMs += 100;
+  expiry.tick(1);
+  expect(keyspace.size).toBe(3000);
 });

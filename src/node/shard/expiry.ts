@@ -4,6 +4,8 @@
  */
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { MissedTicks } from './missed-ticks.ts';
+import { TICK_MS } from './pace.ts';
 
 const KEYS_IN_A_STEP = 200;
 /** Also a bound where the clock stands still while a tick runs. */
@@ -15,6 +17,7 @@ const MOST_MS = 6;
 export class Expiry {
   readonly #keyspace: Keyspace;
   readonly #clock: Clock;
+  readonly #missed = new MissedTicks();
   #budgetMs = LEAST_MS;
 
   constructor(keyspace: Keyspace, clock: Clock) {
@@ -29,15 +32,18 @@ export class Expiry {
   tick(effort: number): void {
     const leastMs = LEAST_MS + ((effort - 1) / 9) * (MOST_MS - LEAST_MS);
     this.#budgetMs = Math.max(this.#budgetMs, leastMs);
-    const isDone = this.#deleteDue();
+    const missed = this.#missed.take(this.#clock.monotonicMs()) - 1;
+    // to delete a key may take as long as to write it
+    const isDone = this.#deleteDue(this.#budgetMs + missed * TICK_MS);
+    if (!isDone) this.#missed.leftOver(this.#clock.monotonicMs());
     this.#budgetMs = isDone ? leastMs : Math.min(MOST_MS, this.#budgetMs + 1);
   }
 
   /** False when more is due. */
-  #deleteDue(): boolean {
+  #deleteDue(budgetMs: number): boolean {
     this.#keyspace.beginCommand();
-    const endMs = this.#clock.monotonicMs() + this.#budgetMs;
-    for (let steps = this.#budgetMs * STEPS_IN_A_MS; steps > 0; steps--) {
+    const endMs = this.#clock.monotonicMs() + budgetMs;
+    for (let steps = budgetMs * STEPS_IN_A_MS; steps > 0; steps--) {
       if (this.#keyspace.expireSlice(KEYS_IN_A_STEP) < KEYS_IN_A_STEP) return true;
       if (this.#clock.monotonicMs() >= endMs) return false;
     }

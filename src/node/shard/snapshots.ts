@@ -18,6 +18,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { readVersion, type SnapshotHead } from '#node/snapshot/format.ts';
 import { SnapshotWriter } from '#node/snapshot/writer.ts';
+import { MissedTicks } from './missed-ticks.ts';
 import type { CheckpointDigest } from './payload.ts';
 import { type Peers, PEER_FRAME_SNAPSHOT } from './ports.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from './ports.ts';
@@ -95,6 +96,7 @@ interface Making {
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
+  readonly #missed = new MissedTicks();
   readonly #events: SnapshotsEvents;
   readonly #frame = new ByteWriter();
   #making: Making | null = null;
@@ -241,16 +243,18 @@ export class Snapshots {
       this.#abandonMaking('what was walked was taken back');
       return;
     }
-    const endMs = clock.monotonicMs() + WALK_SLICE_MS;
-    let records = 0;
-    while (records < WALK_RECORDS_IN_TICK && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
+    const ticks = this.#missed.take(clock.monotonicMs());
+    const endMs = clock.monotonicMs() + ticks * WALK_SLICE_MS;
+    let records = ticks * WALK_RECORDS_IN_TICK;
+    while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
       if (making.writer.step(WALK_RECORDS)) {
         making.state = 'walked';
         return;
       }
-      records += WALK_RECORDS;
-      if (clock.monotonicMs() >= endMs) return;
+      records -= WALK_RECORDS;
+      if (clock.monotonicMs() >= endMs) break;
     }
+    this.#missed.leftOver(clock.monotonicMs());
   }
 
   /** There is a newer file than this member's newest. */
