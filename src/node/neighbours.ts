@@ -37,6 +37,8 @@ export interface NeighboursOptions {
   readonly self: PeerIdentity;
   readonly options: Options;
   readonly tls: TlsFiles | null;
+  /** There is news of some shard. */
+  readonly mapChanged: () => void;
   readonly clientTls: boolean;
   readonly log: Logger;
   /** What runs on the pulse's thread besides. */
@@ -101,7 +103,7 @@ export class Neighbours {
       ports: {
         send: (memberId, bytes) => this.links.send(memberId, PEER_FRAME_GOSSIP, bytes),
         linked: () => this.links.linked,
-        changed: () => undefined,
+        changed: () => this.#options.mapChanged(),
       },
     });
   }
@@ -181,10 +183,15 @@ export class Neighbours {
 
   /** Tells what changed in this shard, if this member leads it, and compares with a few others. */
   tick(raft: Raft, nowMs: number): void {
-    const descriptor = this.#directory?.changed(raft, nowMs) ?? null;
-    if (descriptor !== null) this.#gossip.publish(descriptor);
+    this.publish(raft, nowMs);
     this.#gossip.tick(nowMs);
     this.#tellPulses(raft);
+  }
+
+  /** Tells all members what has changed of this shard, if this one leads it. */
+  publish(raft: Raft, nowMs: number): void {
+    const descriptor = this.#directory?.changed(raft, nowMs) ?? null;
+    if (descriptor !== null) this.#gossip.publish(descriptor);
   }
 
   #tellPulses(raft: Raft): void {

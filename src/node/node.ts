@@ -131,6 +131,7 @@ export class Node implements NodeFacts {
       clientTls: this.#clientTls !== null,
       log,
       guest: () => this.#probes.guest(),
+      mapChanged: () => this.#wakeAtOnce(),
       frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
       client: (who, take) =>
         this.#clients === null ? 'this member serves no clients' : this.#clients.adopt(who, take),
@@ -411,7 +412,13 @@ export class Node implements NodeFacts {
   /** @internal called by {@link react}. */
   react(): void {
     this.#reactionScheduled = false;
-    this.member?.react();
+    const { member } = this;
+    if (member === null) return;
+    const { ranges } = member.ownership;
+    member.react();
+    // clients of slots that have come wait at the former owner until it knows
+    if (ranges !== member.ownership.ranges)
+      this.#neighbours.publish(member.raft, clock.monotonicMs());
   }
 
   #frame(from: string, frameType: number, payload: Uint8Array): void {
