@@ -19,15 +19,14 @@ import { DigestRound } from './digest-round.ts';
 import { encodeMoveEntry, type Span } from './entries.ts';
 import type { MoveFrame } from './frames.ts';
 import type { Copy, MoveHost } from './host.ts';
+import { Throttle } from './throttle.ts';
 import { SAID_AGAIN_MS } from './timing.ts';
 
-/** Bytes of keys that are copied in one step, and how often, so that clients are served meanwhile. */
-const STEP_BYTES = 32 * 1024;
-const STEP_EVERY_MS = 1;
-const MOST_STEPS = 8;
+/** Bytes of keys that are copied at a time. */
+const LOAD_BYTES = 256 * 1024;
 /** Longest piece. */
 const PIECE_BYTES = 128 * 1024;
-/** So much is copied ahead of what the target has committed. */
+/** Nothing is copied while the target has more than this to commit. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** Clients write faster than that is taken there. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
@@ -77,7 +76,7 @@ export class Departure {
   #sent = 0;
   #waitingBytes = 0;
   #nextPiece = 1;
-  #steppedMs = Number.NEGATIVE_INFINITY;
+  readonly #throttle = new Throttle();
   #saidMs = Number.NEGATIVE_INFINITY;
   /** When pieces were taken last, or the first was sent of those that are on their way. */
   #takenMs = 0;
@@ -201,13 +200,11 @@ export class Departure {
   #copyOn(nowMs: number): void {
     const copy = this.#copy;
     if (copy === null || this.#isCopied || this.#waitingBytes > WINDOW_BYTES) return;
-    const due = Math.floor((nowMs - this.#steppedMs) / STEP_EVERY_MS);
-    if (due < 1) return;
-    this.#steppedMs = nowMs;
-    for (let left = Math.min(due, MOST_STEPS); left > 0 && !this.#isCopied; left--) {
-      this.#isCopied = copy.step(STEP_BYTES);
-    }
+    // while writes wait for it, the sooner the better
+    if (!this.holds && !this.#throttle.allows(nowMs)) return;
+    this.#isCopied = copy.step(LOAD_BYTES);
     this.#cut();
+    this.#throttle.copied(this.#pieces.at(-1)?.piece ?? 0, nowMs);
     if (copy.wantsQuiet && !this.holds) this.#hold(nowMs);
   }
 
@@ -247,6 +244,7 @@ export class Departure {
       taken++;
     }
     if (taken > 0) this.#takenMs = this.#heardMs;
+    this.#throttle.taken(count, this.#heardMs);
     this.#pieces.splice(0, taken);
     this.#sent = Math.max(0, this.#sent - taken);
   }
