@@ -20,7 +20,7 @@ export const LIMITS = {
     64 * MIB,
     64 * KIB,
     4 * GIB,
-    'Entries that are sent or being synced and not yet committed; beyond it clients are no longer read.',
+    'Entries that are not yet committed, or not yet on the own disk; beyond it clients are no longer read.',
   ),
   maxWithheldReplyBytes: limit(
     64 * MIB,
