@@ -6,7 +6,7 @@
  */
 import { type ESTree, parseSync } from 'rolldown/utils';
 
-/** Takes and gives a JavaScript module that assigns to none of them. Throws where `code`, of the file `name`, is none. */
+/** Takes and gives a module that assigns to none of them. Throws where `code`, of the file `name`, is none. */
 export function withConstantFunctions(name: string, code: string): string {
   const { program, errors } = parseSync(name, code);
   if (errors.length > 0) throw new Error(`${name}: ${errors[0].message}`);
