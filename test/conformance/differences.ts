@@ -172,6 +172,13 @@ const DIFFERENCES: readonly Difference[] = [
       /,count,/i.test(line.join(',')) &&
       Array.from(ours).sort().join('') === Array.from(theirs).sort().join(''),
   })),
+  ...ORACLE_NAMES.map((oracle) => ({
+    oracle,
+    why: 'so it is with who is within COUNT: in seed 6123 this asks for one of twelve members at one place',
+    applies: (line: Line) =>
+      line.join(' ') ===
+      'GEORADIUS_RO {t}f -122.00194708448835 36.99603220554534 66848.68084266782 mi asc COUNT 1',
+  })),
 ];
 
 /** Is it known, and why, that the oracle's reply is another than ours? */
