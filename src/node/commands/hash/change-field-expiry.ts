@@ -2,6 +2,7 @@
 import type { TimeForm } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/raise.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { expireField, findFieldAnew, firstFieldAt, readFieldTime } from './field-arguments.ts';
 import { findHash } from './find-hash.ts';
@@ -33,12 +34,10 @@ export function changeFieldExpiry(context: CommandContext, form: TimeForm, comma
   if (findHash(context) === 'refused') return;
   const expiresAtMs = readFieldTime(context, 2, form, command);
   if (expiresAtMs === undefined) return;
-  const condition = CONDITIONS.find((one) => args.equalsIgnoreCase(3, one));
-  const first = firstFieldAt(
-    context,
-    condition === undefined ? 3 : 4,
-    ERRORS.fieldCountNotPositive,
-  );
+  const condition = conditionAt(args, 3);
+  const further = furtherCondition(condition, conditionAt(args, 4));
+  const fieldsAt = 3 + Number(condition !== undefined) + Number(further !== undefined);
+  const first = firstFieldAt(context, fieldsAt, ERRORS.fieldCountNotPositive);
   if (first === 0) return;
   reply.array(args.count - first);
   let updated = 0;
@@ -46,7 +45,10 @@ export function changeFieldExpiry(context: CommandContext, form: TimeForm, comma
   for (let i = first; i < args.count; i++) {
     if (!findFieldAnew(context, i)) {
       reply.integer(NO_FIELD);
-    } else if (!allows(condition, keyspace.hashes.expiresAtMs, expiresAtMs)) {
+    } else if (
+      !allows(condition, keyspace.hashes.expiresAtMs, expiresAtMs) ||
+      !allows(further, keyspace.hashes.expiresAtMs, expiresAtMs)
+    ) {
       reply.integer(NOT_ALLOWED);
     } else if (expireField(context, i, expiresAtMs) === 'deleted') {
       deleted++;
@@ -58,6 +60,16 @@ export function changeFieldExpiry(context: CommandContext, form: TimeForm, comma
   }
   if (deleted > 0) raiseShrunk(context, 'hdel');
   else if (updated > 0) raise(context, 'hexpire');
+}
+
+function conditionAt(args: Arguments, i: number): Condition | undefined {
+  return CONDITIONS.find((one) => args.equalsIgnoreCase(i, one));
+}
+
+/** The second where the two go together, as in Valkey: XX with GT or LT. */
+function furtherCondition(first?: Condition, second?: Condition): Condition | undefined {
+  const other = first === 'XX' ? second : second === 'XX' ? first : undefined;
+  return other === 'GT' || other === 'LT' ? second : undefined;
 }
 
 /** No expiry (0) counts as the latest. */

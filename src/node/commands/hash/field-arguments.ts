@@ -47,7 +47,8 @@ export function readFieldTime(
     return undefined;
   }
   const time = given * (unit === 'seconds' ? 1000 : 1) + (relative ? keyspace.nowMs : 0);
-  if (time <= LATEST_MS) return time;
+  // 0 would mean never
+  if (time <= LATEST_MS) return Math.max(1, time);
   reply.error(ERRORS.invalidExpire(command));
   return undefined;
 }

@@ -126,3 +126,27 @@ test('W8: the primary logs the fields that it deletes; a replica hides them unti
   expect(sizeThere()).toBe(297);
   expect(replica.digest()).toBe(keyspace.digest());
 });
+
+test.for([
+  'HEXPIREAT h 0 FIELDS 1 a',
+  'HPEXPIREAT h 0 LT FIELDS 1 a',
+  'HGETEX h EXAT 0 FIELDS 1 a',
+  'HSETEX h PXAT 0 FIELDS 1 a 1',
+])('the time 0 is past, and does not mean never: %s', (line) => {
+  const { call } = start();
+  call('HSETEX h EX 100 FIELDS 2 a 1 b 2');
+  call(line);
+  expect(integers(call('HTTL h FIELDS 2 a b'))).toBe(':-2 :100');
+});
+
+test('as in Valkey, HSETEX has conditions on the key, and XX goes with GT or LT', () => {
+  const { call } = start();
+  expect(call('HSETEX h XX FIELDS 1 a 1')).toBe(':0\r\n');
+  expect(call('HSETEX h NX EX 100 FIELDS 1 a 1')).toBe(':1\r\n');
+  expect(call('HSETEX h NX FIELDS 1 b 1')).toBe(':0\r\n');
+  expect(call('HSETEX h XX FNX FIELDS 1 b 1')).toBe(':1\r\n');
+  expect(call('HSETEX h NX XX FIELDS 1 b 1')).toBe('-ERR unknown argument: XX\r\n');
+  expect(integers(call('HEXPIRE h 50 XX LT FIELDS 2 a b'))).toBe(':1 :0');
+  expect(integers(call('HEXPIRE h 40 GT XX FIELDS 2 a b'))).toBe(':0 :0');
+  expect(call('HEXPIRE h 40 GT LT FIELDS 1 a')).toMatch(/^-ERR /);
+});

@@ -7,6 +7,8 @@ import { findFieldAnew, readFieldTime } from './field-arguments.ts';
 import { findHash, setFieldTo } from './find-hash.ts';
 
 interface Options {
+  /** What the key must be: NX and XX, which Valkey has. */
+  key: 'none' | 'found' | null;
   condition: 'FNX' | 'FXX' | null;
   keepsExpiry: boolean;
   /** 0 for none. */
@@ -19,7 +21,13 @@ interface Options {
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   const options = readOptions(context);
-  if (options === null || findHash(context) === 'refused') return;
+  if (options === null) return;
+  const found = findHash(context);
+  if (found === 'refused') return;
+  if (options.key !== null && options.key !== found) {
+    reply.integer(0);
+    return;
+  }
   if (options.condition !== null) {
     const wanted = options.condition === 'FXX';
     for (let i = options.first; i < args.count; i += 2) {
@@ -54,6 +62,7 @@ function setField(context: CommandContext, i: number, options: Options, isPast: 
 function readOptions(context: CommandContext): Options | null {
   const { args, reply } = context;
   const options: Options = {
+    key: null,
     condition: null,
     keepsExpiry: false,
     expiresAtMs: 0,
@@ -87,6 +96,10 @@ function readOptions(context: CommandContext): Options | null {
         return null;
       }
       options.condition = isFnx ? 'FNX' : 'FXX';
+    } else if (options.key === null && args.equalsIgnoreCase(i, 'NX')) {
+      options.key = 'none';
+    } else if (options.key === null && args.equalsIgnoreCase(i, 'XX')) {
+      options.key = 'found';
     } else {
       reply.error(ERRORS.unknownFieldArgument(args.text(i)));
       return null;
@@ -125,6 +138,15 @@ export const hsetex: CommandSpec = {
   scope: 'keys',
   arguments: [
     { name: 'key', type: 'key', keySpecIndex: 0 },
+    {
+      name: 'key-condition',
+      type: 'oneof',
+      flags: ['optional'],
+      arguments: [
+        { name: 'nx', type: 'pure-token', token: 'NX' },
+        { name: 'xx', type: 'pure-token', token: 'XX' },
+      ],
+    },
     {
       name: 'condition',
       type: 'oneof',
