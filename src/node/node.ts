@@ -38,8 +38,8 @@ import { Member } from '#node/shard/member.ts';
 import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
 import type { Directory } from '#node/shard/directory.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
-import { Pace, TICK_MS } from '#node/shard/pace.ts';
 import { Ownership } from '#node/shard/ownership.ts';
+import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
 import { Neighbours } from './neighbours.ts';
 import { Seeds } from './seed.ts';
@@ -94,10 +94,7 @@ export class Node implements NodeFacts {
   /** Null once the disk belongs to a shard. */
   #seeds: Seeds | null;
   #sentinel: SentinelPort | null = null;
-  readonly #pace: Pace;
-  #nextTick: NodeJS.Timeout | undefined;
-  #turnScheduled = false;
-  #reactionScheduled = false;
+  readonly #loop: Loop;
   #stopping = false;
 
   constructor(options: Options, log: Logger, version: string, fatal: Fatal) {
@@ -106,7 +103,7 @@ export class Node implements NodeFacts {
     const testing = options.enableTestCommands === 'yes';
     this.#commands = new CommandIndex(admittedCommands(testing, options.engineVersion));
     this.#logger = log;
-    this.#pace = new Pace(options.electionTimeoutMs);
+    this.#loop = this.#newLoop();
     this.version = version;
     this.name = options.member;
     this.shard = options.shard;
@@ -131,7 +128,7 @@ export class Node implements NodeFacts {
       clientTls: this.#clientTls !== null,
       log,
       guest: () => this.#probes.guest(),
-      mapChanged: () => this.#wakeAtOnce(),
+      mapChanged: () => this.#loop.wakeAtOnce(),
       frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
       client: (who, take) =>
         this.#clients === null ? 'this member serves no clients' : this.#clients.adopt(who, take),
@@ -329,13 +326,13 @@ export class Node implements NodeFacts {
         pulse: this.#neighbours.pulse.command,
         forwarder: this.#neighbours.passages,
         outdated: () => this.setAside(),
-        wake: () => this.#wake(),
-        wakeAtOnce: () => this.#wakeAtOnce(),
+        wake: () => this.#loop.wake(),
+        wakeAtOnce: () => this.#loop.wakeAtOnce(),
       },
       recovered({ voters, learners: [] }),
     );
     this.member = member;
-    this.#tickAfter(TICK_MS);
+    this.#loop.start();
     if (this.kind === 'log') return;
     this.#clients = new ClientListener(
       {
@@ -375,50 +372,18 @@ export class Node implements NodeFacts {
     return new Porters({ ...wanted, tls: this.#clientTls, clientAuth, onDied });
   }
 
-  #tickAfter(delayMs: number): void {
-    clearTimeout(this.#nextTick);
-    this.#nextTick = setTimeout(() => this.#tick(), delayMs);
-  }
-
-  #tick(): void {
-    const { member } = this;
-    if (member === null) return;
-    const now = clock.monotonicMs();
-    member.tick();
-    this.#neighbours.tick(member.raft, now);
-    this.#sentinel?.tick();
-    this.#tickAfter(this.#pace.next(member, clock.monotonicMs()));
-  }
-
-  #wake(): void {
-    if (this.#turnScheduled) return;
-    if (this.#pace.stir()) this.#tickAfter(TICK_MS);
-    this.#turnScheduled = true;
-    setImmediate(turn, this);
-  }
-
-  /** @internal called by {@link turn}. */
-  turn(): void {
-    this.#turnScheduled = false;
-    this.member?.turn();
-  }
-
-  #wakeAtOnce(): void {
-    if (this.#reactionScheduled) return;
-    this.#reactionScheduled = true;
-    process.nextTick(react, this);
-  }
-
-  /** @internal called by {@link react}. */
-  react(): void {
-    this.#reactionScheduled = false;
-    const { member } = this;
-    if (member === null) return;
-    const { ranges } = member.ownership;
-    member.react();
-    // clients of slots that have come wait at the former owner until it knows
-    if (ranges !== member.ownership.ranges)
-      this.#neighbours.publish(member.raft, clock.monotonicMs());
+  #newLoop(): Loop {
+    return new Loop({
+      clock,
+      electionTimeoutMs: this.#options.electionTimeoutMs,
+      member: () => this.member,
+      ticked: ({ raft }, nowMs) => {
+        this.#neighbours.tick(raft, nowMs);
+        this.#sentinel?.tick();
+      },
+      // clients of slots that have come wait at the former owner until it knows
+      slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),
+    });
   }
 
   #frame(from: string, frameType: number, payload: Uint8Array): void {
@@ -559,14 +524,6 @@ export class Node implements NodeFacts {
 /** Stops this thread, as one slow command would. */
 function stall(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
-}
-
-function turn(node: Node): void {
-  node.turn();
-}
-
-function react(node: Node): void {
-  node.react();
 }
 
 function delay(ms: number): Promise<void> {

@@ -112,6 +112,7 @@ const ROOMS: Record<string, Room> = {
   'src/node/main.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/node.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/lua-program.ts': { pure: false, may: ['#node/session/host.ts', 'node:', 'pino'] },
+  'src/node/loop.ts': { pure: false, may: ['#base', '#node/shard'] },
   'src/node/neighbours.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/seed.ts': { pure: false, may: ['#base', '#node', 'node:'] },
   'src/node/sentinel-port.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
