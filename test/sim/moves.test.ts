@@ -173,6 +173,7 @@ test.each([
   [14, 'slots that go to and fro'],
   [186, 'a member that has just started sends nobody back who was sent to it'],
   [302, 'what is lost of the keys is sent again, also while clients write more'],
+  [2046, 'a key that has moved away is in no later snapshot, though it comes due meanwhile'],
 ])('through faults at any moment, seed %i: %s', (seed) => {
   expect(moveThroughFaults(seed)).toEqual([]);
 });

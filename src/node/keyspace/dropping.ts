@@ -135,7 +135,7 @@ function takeOutTables(
     const to = root + i * (TABLE_ROOT_BYTES / 8);
     copyRoot(store, from, to);
     store.table.initialize(from);
-    if (counts[i] > 0) store.walk.tableDropped(index, to);
+    if (counts[i] > 0) store.walk.tableDropped(index, first + i, to);
   }
   setCounts(store, index, first, NO_KEYS, NO_KEYS, counts.length);
   store.forget();

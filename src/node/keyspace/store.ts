@@ -481,7 +481,7 @@ export class Store {
     this.beginUnit(-1);
     if (this.locate(this.#ownKey.bytes, this.#ownKey.start, this.#ownKey.end) === record)
       return true;
-    if (this.walk.active) this.walk.beforeChange(record);
+    this.walk.beforeChangeOfDropped(record, this.#ownKey);
     letGoFirst(this, this.#ownKey);
     this.record = 0;
     this.forget();

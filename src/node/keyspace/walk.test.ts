@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { slotOfKey } from '#base/slot.ts';
 import { Collector } from './testing/collector.ts';
 import { Driver } from './testing/driver.ts';
 import { RandomChanges } from './testing/random-changes.ts';
@@ -97,4 +99,24 @@ test('a step hands out fewer records when they are longer', () => {
     before = wholes;
   }
   expect(collector.seen.size).toBe(3000);
+});
+
+test('of keys that come due in dropped slots a walk has those that were there when it began', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const slot = slotOfKey(utf8('a'), 0, 1);
+  const dueMs = keyspace.nowMs + 10;
+  for (const key of ['{a}gone', '{a}again']) driver.set(key, 'before', dueMs);
+  keyspace.dropSlot(slot);
+  driver.set('{a}again', 'at its beginning', dueMs);
+  const expected = driver.describeAll();
+  const collector = new Collector();
+  keyspace.walk.begin(collector);
+  keyspace.dropSlot(slot);
+  driver.set('{a}again', 'later', dueMs);
+  keyspace.dropSlot(slot);
+  keyspace.nowMs = dueMs + 1;
+  keyspace.expireSlice(100);
+  while (!keyspace.walk.step(1000));
+  expect(collector.seen).toEqual(expected);
 });

@@ -9,6 +9,7 @@
  * before a seventh in a row is abandoned the walk goes on to its end in silence.
  */
 import { TABLE_COUNT } from './databases.ts';
+import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { BYTES_PER_UNIT } from './open-value.ts';
@@ -42,6 +43,8 @@ export class Walk {
   #cursor = 0;
   /** Tables that were dropped meanwhile; walked at the end. */
   readonly #dropped: number[] = [];
+  /** The first of them with each number: all that is in a later one is newer than the walk. */
+  readonly #firstDropped = new Map<number, number>();
   #abandoned = 0;
   /** What the records of a step have cost, and how many they were; what each has cost lately. */
   #cost = 0;
@@ -134,9 +137,22 @@ export class Walk {
     this.#visitor.whole(reader);
   }
 
-  /** A table of this index was put aside and is at `root` now. */
-  tableDropped(index: SlotIndex, root: number): void {
-    if (this.active && index === this.#index) this.#dropped.push(root);
+  /** The table `slot` of this index was put aside and is at `root` now. */
+  tableDropped(index: SlotIndex, slot: number, root: number): void {
+    if (!this.active || index !== this.#index) return;
+    this.#dropped.push(root);
+    if (!this.#firstDropped.has(slot)) this.#firstDropped.set(slot, root);
+  }
+
+  /**
+   * As {@link beforeChange}, of a record in a table that was put aside, whose key was located last. If that was before
+   * the walk began it is none of the walk's, whatever number it bears.
+   */
+  beforeChangeOfDropped(record: number, key: ByteRange): void {
+    const { table, slot, hash } = this.#store;
+    const root = this.#firstDropped.get(slot);
+    if (root === undefined) return;
+    if (table.find(root, key.bytes, key.start, key.end, hash) === record) this.beforeChange(record);
   }
 
   #stepTable(most: number): number {
@@ -167,6 +183,7 @@ export class Walk {
     this.#visitor = null;
     this.#index = null;
     this.#dropped.length = 0;
+    this.#firstDropped.clear();
     this.#store.discards.walking = false;
   }
 }
