@@ -1,7 +1,7 @@
 /**
- * Kubernetes Events. The same event (object, type, reason, note) is written once and then counted in a
- * series, at most once in ten minutes, so that a condition that stays costs nothing. An Event that cannot
- * be written is dropped: conditions say the same.
+ * Kubernetes Events. Each time that something happens is an Event of its own, so that they tell a story in its
+ * order. What flaps (the same object, type, reason and note, again and again) is counted in a series instead. An
+ * Event that cannot be written is dropped: conditions say the same.
  */
 import { createHash } from 'node:crypto';
 import type { KubeClient } from './client.ts';
@@ -19,15 +19,26 @@ export interface EventInput {
   readonly action: string;
   /** For people; at most 1024 bytes. */
   readonly note: string;
+  /**
+   * Of a deed that may be planned at several looks: the uid of what it is done to. Without it the event tells of a
+   * change of status, and its occasion is the version of the object that was changed.
+   */
+  readonly occasion?: string;
 }
 
+/** Of events that say the same. */
 interface Written {
+  /** When the first one of the period was. */
+  readonly sinceMs: number;
+  readonly count: number;
+  /** Of the last Event. */
   readonly name: string;
-  atMs: number;
-  count: number;
+  readonly occasion: string;
 }
 
-const REPEAT_MS = 600_000;
+/** So many that say the same are written in a period; the last one counts the others. */
+const MOST_ALIKE = 10;
+const PERIOD_MS = 600_000;
 const KEPT = 2000;
 
 export class Recorder {
@@ -48,25 +59,28 @@ export class Recorder {
 
   /** Records `event` about `object`. Never throws. */
   async record(object: KubeObject, event: EventInput): Promise<void> {
-    const { uid = '', name, namespace = 'default' } = object.metadata;
+    const { uid = '', name, namespace = 'default', resourceVersion = '' } = object.metadata;
+    const { occasion = resourceVersion } = event;
     const note = event.note.slice(0, 1000);
     const key = [uid, event.type, event.reason, note].join('\0');
     const nowMs = Date.now();
     const written = this.#written.get(key);
+    if (written?.occasion === occasion) return;
+    const isRecent = written !== undefined && nowMs - written.sinceMs < PERIOD_MS;
+    const count = isRecent ? written.count + 1 : 1;
     try {
-      if (written !== undefined) {
-        if (nowMs - written.atMs < REPEAT_MS) return;
-        written.atMs = nowMs;
-        written.count++;
-        await this.#again(namespace, written, nowMs);
+      if (isRecent && count > MOST_ALIKE) {
+        this.#remember(key, { ...written, count, occasion });
+        await this.#again(namespace, written.name, count - MOST_ALIKE + 1, nowMs);
         return;
       }
       const suffix = createHash('sha256')
         .update(key)
-        .update(String(nowMs))
+        .update(`${occasion}/${nowMs}`)
         .digest('hex')
         .slice(0, 16);
-      const entry = { name: `${name}.${suffix}`, atMs: nowMs, count: 1 };
+      const sinceMs = isRecent ? written.sinceMs : nowMs;
+      const entry = { name: `${name}.${suffix}`, sinceMs, count, occasion };
       this.#remember(key, entry);
       await this.#client.create(
         {
@@ -82,7 +96,7 @@ export class Recorder {
             name,
             namespace,
             uid,
-            resourceVersion: object.metadata.resourceVersion,
+            resourceVersion,
           },
           type: event.type,
           reason: event.reason,
@@ -97,12 +111,12 @@ export class Recorder {
     }
   }
 
-  async #again(namespace: string, written: Written, nowMs: number): Promise<void> {
+  async #again(namespace: string, name: string, count: number, nowMs: number): Promise<void> {
     await this.#client.request({
       method: 'PATCH',
-      path: pathOf('Event', namespace, written.name),
+      path: pathOf('Event', namespace, name),
       contentType: PATCH.merge,
-      body: { series: { count: written.count, lastObservedTime: microTime(nowMs) } },
+      body: { series: { count, lastObservedTime: microTime(nowMs) } },
     });
   }
 

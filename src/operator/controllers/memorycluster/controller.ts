@@ -76,13 +76,17 @@ export class MemoryClusterController {
       this.#fleet.note(key, standing);
       const outcome = context === null ? null : await this.#act(key, context, observed, actions);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
+      // The next round, or the next look after a conflict, may not plan these deeds any more.
+      const deeds = events.filter(({ occasion }) => occasion !== undefined);
+      for (const event of deeds) await this.#world.recorder.record(object, event);
       if (outcome?.progressed === true && outcome.failures.length === 0 && round < ROUNDS) continue;
       if (finalizers !== null) {
         await this.#setFinalizers(object, finalizers);
         return SOON_MS;
       }
       await this.#world.applier.patchStatus(object, withCommands(status, ran.values()));
-      for (const event of events) await this.#world.recorder.record(object, event);
+      const changes = events.filter(({ occasion }) => occasion === undefined);
+      for (const event of changes) await this.#world.recorder.record(object, event);
       this.#publish(key, observed, status);
       const [failure] = outcome?.failures ?? [];
       if (failure !== undefined) throw failure;

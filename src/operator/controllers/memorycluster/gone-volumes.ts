@@ -60,7 +60,7 @@ export function replacementOf({ claim, uid }: GoneVolume): Action {
   return { type: 'mark-retired', kind: 'PersistentVolumeClaim', name: claim, uid, state: 'true' };
 }
 
-export function tellOf({ member, node, claim }: GoneVolume): EventInput {
+export function tellOf({ member, node, claim, uid }: GoneVolume): EventInput {
   const note = `the node ${node} is gone, and with it the volume of ${member}, which gets a new one; the claim ${claim} stays`;
-  return { type: 'Warning', reason: 'VolumeGone', action: 'Replace', note };
+  return { type: 'Warning', reason: 'VolumeGone', action: 'Replace', note, occasion: uid };
 }

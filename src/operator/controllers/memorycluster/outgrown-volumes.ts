@@ -77,7 +77,7 @@ export function planVolumes(view: ClusterView): VolumePlan {
       ...removed,
       { type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: OUTGROWN },
     ],
-    events: [{ type: 'Normal', reason: 'VolumeOutgrown', action: 'Replace', note }],
+    events: [{ type: 'Normal', reason: 'VolumeOutgrown', action: 'Replace', note, occasion: uid }],
   };
 }
 

@@ -76,7 +76,9 @@ export function plan(observed: Observed, now: string): Plan {
   const restarts = rollout.actions.flatMap((action): EventInput[] => {
     if (action.type !== 'restart-pod') return [];
     const note = `restarting ${action.pod} for its new template`;
-    return [{ type: 'Normal', reason: 'RestartingMember', action: 'Rollout', note }];
+    return [
+      { type: 'Normal', reason: 'RestartingMember', action: 'Rollout', note, occasion: action.uid },
+    ];
   });
   const follows = upgrade.image !== view.intent.image;
   const events = [...tell(observed, status), ...restarts];
