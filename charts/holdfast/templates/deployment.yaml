@@ -70,12 +70,26 @@ spec:
         - name: http-metrics
           containerPort: 8080
         startupProbe:
-          httpGet: {path: /livez, port: http-metrics}
-          # Before, the process has no port yet, and each pod would begin with a warning.
-          initialDelaySeconds: 2
+          # Waits until the process is ready: a probe over HTTP would fail until then, each time with a Warning.
+          exec:
+            command:
+            - node
+            - -e
+            - >-
+              const { argv: [, port, seconds], exit } = process;
+              let code = 1;
+              setTimeout(() => exit(code), seconds * 1000);
+              const again = () => setTimeout(ask, 200);
+              const ask = () => http.get({ host: '127.0.0.1', port, path: '/readyz' }, (answer) => {
+              if (answer.statusCode === 200) exit(0);
+              code = 0; answer.resume(); again();
+              }).on('error', again);
+              ask();
+            - "8080"
+            - "60"
           periodSeconds: 1
-          timeoutSeconds: 5
-          failureThreshold: 60
+          timeoutSeconds: 90
+          failureThreshold: 3
         livenessProbe:
           httpGet: {path: /livez, port: http-metrics}
           periodSeconds: 10

@@ -38,6 +38,7 @@ import {
 import { contentHash } from './content-hash.ts';
 import { nodeArguments } from './node-arguments.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
+import { startupProbe } from './startup-probe.ts';
 
 /** A time long enough to hand over (15 s), say MOVED (3 s), close and sync. */
 const GRACE_SECONDS = 30;
@@ -235,13 +236,8 @@ function container(inputs: MemberInputs): object {
       port(PORT_NAMES.metrics, METRICS_PORT),
       port(PORT_NAMES.admin, ADMIN_PORT),
     ],
-    // /livez answers from the first moment and never asks for a quorum or a loaded keyspace. Before the delay the
-    // process has no port yet, and each pod would begin with a warning.
-    startupProbe: probe('/livez', {
-      initialDelaySeconds: 2,
-      periodSeconds: 1,
-      failureThreshold: 60,
-    }),
+    startupProbe: startupProbe(METRICS_PORT),
+    // /livez never asks for a quorum or a loaded keyspace.
     livenessProbe: probe('/livez', { periodSeconds: 10, failureThreshold: 3 }),
     readinessProbe: probe('/readyz', { periodSeconds: 1, failureThreshold: 6 }),
     volumeMounts: [
