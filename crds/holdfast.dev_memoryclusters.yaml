@@ -162,7 +162,7 @@ spec:
                   maxLength: 11
                   pattern: ^(([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9])?$
                 maintenanceWindow:
-                  description: "Weekly time (UTC) for changes that can wait, at least an hour: sun:05:00-sun:06:00. When unset an hour of some night, told in status.effective."
+                  description: "Weekly time (UTC) for changes that restart members, at least an hour: sun:05:00-sun:06:00. When unset changes of the spec begin at once, and upgrades in an hour of some night, told in status.effective."
                   type: string
                   maxLength: 19
                   pattern: ^((mon|tue|wed|thu|fri|sat|sun):([01][0-9]|2[0-3]):[0-5][0-9]-(mon|tue|wed|thu|fri|sat|sun):([01][0-9]|2[0-3]):[0-5][0-9])?$
@@ -1147,7 +1147,7 @@ spec:
                       type: string
                       maxLength: 1024
                     maintenanceWindow:
-                      description: The weekly time (UTC) in which the image may change.
+                      description: The weekly time (UTC) for changes that wait.
                       type: string
                       maxLength: 63
                     engineVersion:
@@ -1409,6 +1409,14 @@ spec:
                       description: What the change waits for.
                       type: string
                       maxLength: 63
+                    notBefore:
+                      description: When the maintenance window that it waits for opens.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    begun:
+                      description: Was it let through? Then it goes on outside the maintenance window.
+                      type: boolean
                 restore:
                   description: The backup that the cluster began with.
                   type: object
@@ -1483,6 +1491,46 @@ spec:
                         type: string
                         maxLength: 64
                         format: date-time
+                runningCommands:
+                  description: Commands that have not ended yet.
+                  type: array
+                  maxItems: 2
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: A restart or a rebuild that is under way.
+                    type: object
+                    required:
+                      - name
+                      - token
+                    properties:
+                      name:
+                        description: The command.
+                        type: string
+                        maxLength: 63
+                      token:
+                        description: The token that it was given with.
+                        type: string
+                        maxLength: 63
+                      members:
+                        description: Members that are not back yet.
+                        type: array
+                        maxItems: 3500
+                        x-kubernetes-list-type: atomic
+                        items:
+                          description: A member.
+                          type: object
+                          required:
+                            - name
+                            - uid
+                          properties:
+                            name:
+                              description: Its name.
+                              type: string
+                              maxLength: 63
+                            uid:
+                              description: Of the pod or the claim that it gives up.
+                              type: string
+                              maxLength: 63
                 lastFailover:
                   description: The last change of a primary.
                   type: object

@@ -314,6 +314,14 @@ export const CLUSTER_CONDITIONS = {
         'Members are being restarted one by one.',
         'Wait. `status.pendingUpdates` says what it waits for.',
       ],
+      Restarting: [
+        'Members are being restarted one by one, as `holdfast.dev/restart` has ordered.',
+        'Wait. If it lasts, see to the member that is not healthy, or remove the annotation.',
+      ],
+      Rebuilding: [
+        'A member gets a new volume, as `holdfast.dev/rebuild` has ordered.',
+        'Wait: a healthy member goes when all others are healthy and no other change is under way.',
+      ],
       ReplacingVolumes: [
         '`storage.size` was raised, and the StorageClass cannot expand volumes: members get new ones, one by one.',
         'Wait. If it lasts, see to the member that is not healthy; on a full disk delete keys first.',

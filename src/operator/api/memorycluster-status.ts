@@ -51,7 +51,7 @@ const effective = object('The last accepted values, and the choices that were ma
   numShards: integer('Shards.', { minimum: 0 }),
   numReplicasPerShard: integer('Replicas of each shard.', { minimum: 0 }),
   image: text('The image of the members.', { maxLength: 1024 }),
-  maintenanceWindow: text('The weekly time (UTC) in which the image may change.', word),
+  maintenanceWindow: text('The weekly time (UTC) for changes that wait.', word),
   engineVersion: text('The command level.', word),
   resources: resources('Requests and limits of data members.'),
   maxmemoryBytes: integer('Memory for keys and values of each data member.', { minimum: 0 }),
@@ -66,6 +66,22 @@ const command = object('A command given by annotation.', {
   result: required(text('How it went.', reference)),
   refusedWriteMs: decimal('For how long writes were refused.', { minimum: 0 }),
   time: required(moment('When it ended.')),
+});
+
+const runningCommand = object('A restart or a rebuild that is under way.', {
+  name: required(text('The command.', word)),
+  token: required(text('The token that it was given with.', word)),
+  members: present(
+    list(
+      'Members that are not back yet.',
+      object('A member.', {
+        name: required(text('Its name.', word)),
+        uid: required(text('Of the pod or the claim that it gives up.', word)),
+      }),
+      // 500 shards of 7 voters
+      3500,
+    ),
+  ),
 });
 
 const endpointFields = {
@@ -122,6 +138,8 @@ export const memoryClusterStatus = object('What the cluster is.', {
     members: present(list('Members that still have to change.', text('A member.', word), 500)),
     image: text('The image that all members will get.', { maxLength: 1024 }),
     waitingFor: text('What the change waits for.', word),
+    notBefore: moment('When the maintenance window that it waits for opens.'),
+    begun: flag('Was it let through? Then it goes on outside the maintenance window.'),
   }),
   restore: object('The backup that the cluster began with.', {
     place: required(text('Where it lies.', { maxLength: 1024 })),
@@ -133,6 +151,7 @@ export const memoryClusterStatus = object('What the cluster is.', {
     list('Fields of the spec that have no effect yet.', text('A field.', reference), 100),
   ),
   commands: present(list('The last commands given by annotation.', command, 10)),
+  runningCommands: list('Commands that have not ended yet.', runningCommand, 2),
   lastFailover: object('The last change of a primary.', {
     shard: required(text('The shard.', word)),
     cause: required(text('Why.', word)),

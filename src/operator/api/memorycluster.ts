@@ -105,8 +105,8 @@ const memoryDbFields = {
   ),
   maintenanceWindow: defaulted(
     text(
-      'Weekly time (UTC) for changes that can wait, at least an hour: sun:05:00-sun:06:00. When unset an hour ' +
-        'of some night, told in status.effective.',
+      'Weekly time (UTC) for changes that restart members, at least an hour: sun:05:00-sun:06:00. When unset ' +
+        'changes of the spec begin at once, and upgrades in an hour of some night, told in status.effective.',
       {
         maxLength: 19,
         pattern: `^(${DAY_TIME}-${DAY_TIME})?$`,

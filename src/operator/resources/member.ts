@@ -44,6 +44,7 @@ import { startupProbe } from './startup-probe.ts';
 const GRACE_SECONDS = 30;
 /** Name of the volume of the encryption key; by it an encrypted member is known. */
 export const ENCRYPTION_VOLUME = 'encryption';
+export const CLIENT_TLS_VOLUME = 'client-tls';
 
 /** What was decided for one member, beside what its cluster's spec says. */
 export interface MemberChoices {
@@ -211,7 +212,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
       secretVolume('peer-tls', peerTlsSecretName(context.name, member.name)),
       ...(inputs.clientTlsSecret === ''
         ? []
-        : [secretVolume('client-tls', inputs.clientTlsSecret)]),
+        : [secretVolume(CLIENT_TLS_VOLUME, inputs.clientTlsSecret)]),
       ...(inputs.encryptionSecret === ''
         ? []
         : [secretVolume(ENCRYPTION_VOLUME, inputs.encryptionSecret)]),
@@ -243,7 +244,7 @@ function container(inputs: MemberInputs): object {
     volumeMounts: [
       mount('data', PATHS.data, false),
       mount('peer-tls', PATHS.peerTls, true),
-      ...(inputs.clientTlsSecret === '' ? [] : [mount('client-tls', PATHS.clientTls, true)]),
+      ...(inputs.clientTlsSecret === '' ? [] : [mount(CLIENT_TLS_VOLUME, PATHS.clientTls, true)]),
       ...(inputs.encryptionSecret === '' ? [] : [mount(ENCRYPTION_VOLUME, PATHS.encryption, true)]),
       mount('temporary', PATHS.temporary, false),
     ],

@@ -22,6 +22,14 @@ export function isOpen(weeklyWindow: string, now: string): boolean {
   return since < windowMinutes(weeklyWindow, WEEK_MINUTES);
 }
 
+/** When a weekly window opens the next time; both RFC 3339. */
+export function nextOpening(weeklyWindow: string, now: string): string {
+  const [start] = limitsOf(weeklyWindow);
+  const minute = Math.floor(Date.parse(now) / 60_000);
+  const since = (minute + EPOCH_MINUTES - start) % WEEK_MINUTES;
+  return new Date((minute - since + WEEK_MINUTES) * 60_000).toISOString();
+}
+
 /**
  * An hour of some night for who names no window: always the same for the same `seed`, and different ones for
  * most others, so that not everything changes in one hour.

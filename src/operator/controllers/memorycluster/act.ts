@@ -34,12 +34,12 @@ import type { Member } from '#operator/topology/members.ts';
 import type { Action, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
 import type { CertificateStore } from './certificates.ts';
+import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
 import { divisionConfigMap } from './division.ts';
 import type { MemberPool } from './member-pool.ts';
 import type { Observed } from './observed.ts';
 import type { Obstacles } from './obstacles.ts';
-import { refusalText } from './recovery.ts';
 import { rosterOf } from './roster.ts';
 import { settingsSecret } from './settings-secret.ts';
 

@@ -88,7 +88,7 @@ export type Action =
       readonly kind: 'PersistentVolumeClaim' | 'ConfigMap';
       readonly name: string;
       readonly uid: string;
-      readonly state: 'soon' | 'true' | 'outgrown';
+      readonly state: 'soon' | 'true' | 'outgrown' | 'rebuilt';
     }
   /** Takes away what a member that has left had. */
   | {

@@ -9,7 +9,7 @@ import { judgeSpread } from '#operator/topology/zones.ts';
 import type { SpreadJudgement } from '#operator/topology/zones.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 
-import { hasFullDisk } from './cluster-view.ts';
+import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { clusterIdOf, REMOVE_CLAIMS } from './adoption.ts';
 import { replacing } from './membership.ts';
@@ -20,6 +20,7 @@ import { describeLoss } from './recovery.ts';
 import { hasServed } from './restore.ts';
 import type { RolloutPlan } from './rollout.ts';
 import type { Observed, Obstacle } from './observed.ts';
+import type { OrdersPlan } from './orders.ts';
 import { lastingObstacles, outgrownVolumes } from './outgrown-volumes.ts';
 import { backupHealth } from './snapshots.ts';
 import type { FinalSnapshot } from './snapshots.ts';
@@ -31,6 +32,7 @@ export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 export interface Findings {
   readonly view: ClusterView;
   readonly settings: SettingsPlan;
+  readonly orders: OrdersPlan;
   readonly rollout: RolloutPlan;
   readonly spread: SpreadJudgement;
   readonly upgrade: UpgradePlan;
@@ -68,7 +70,7 @@ export function judgeAll(findings: Findings, now: string): readonly ClusterInten
   return judged.filter((intent) => intent !== null);
 }
 
-function accepted({ view }: Findings): ClusterIntent {
+function accepted({ view, rollout }: Findings): ClusterIntent {
   const { refusals } = view.intent;
   const [first] = refusals;
   if (refusals.length === 0) {
@@ -76,7 +78,10 @@ function accepted({ view }: Findings): ClusterIntent {
       type: 'Accepted',
       status: 'True',
       reason: 'Accepted',
-      message: 'the spec is in force',
+      message:
+        rollout.held.length === 0
+          ? 'the spec is in force'
+          : 'the spec is accepted; restarts for it wait for the maintenance window',
     };
   }
   const message = andMore(
@@ -355,12 +360,18 @@ function paused({ view }: Findings): ClusterIntent {
 }
 
 function reconciling(findings: Findings): ClusterIntent | null {
-  const { view, rollout, settings } = findings;
+  const { view, orders, rollout, settings } = findings;
   const type = 'Reconciling';
   const { paused, suspend } = view.context.spec;
   if (paused || suspend || view.intent.waits) return null;
   if (!wasReady(view) && !view.settled.every((shard) => shard.serves)) {
     return { type, status: 'True', reason: 'Creating', message: 'the cluster is being formed' };
+  }
+  const order = orders.running.at(0);
+  if (order !== undefined) {
+    const reason = order.name === 'restart' ? 'Restarting' : 'Rebuilding';
+    const message = `a ${order.name} was ordered: ${andMore(order.members.map(({ name }) => name))}`;
+    return { type, status: 'True', reason, message };
   }
   if (rollout.outdated.length > 0) {
     const message = `members are being restarted one by one: ${andMore(rollout.outdated)}`;
@@ -371,6 +382,10 @@ function reconciling(findings: Findings): ClusterIntent | null {
     const reason = view.shards.some(isReshaping) ? 'ChangingMembers' : 'ReplacingMember';
     return { type, status: 'True', reason, message: andMore(replaced, '; ') };
   }
+  if (rollout.returning.length > 0) {
+    const message = `restarted, and not back yet: ${andMore(rollout.returning)}`;
+    return { type, status: 'True', reason: 'RollingOut', message };
+  }
   if (isResharding(view)) {
     return { type, status: 'True', reason: 'Resharding', message: describeMoves(view) };
   }
@@ -378,7 +393,7 @@ function reconciling(findings: Findings): ClusterIntent | null {
     return { type, status: 'True', reason: 'Updating', message: 'users are being applied' };
   }
   const outgrown = outgrownVolumes(view).map(({ member }) => member.name);
-  if (outgrown.length > 0) {
+  if (outgrown.length > 0 && !rollout.holdsBack) {
     const message = `members get larger volumes one by one, each when all are healthy: ${andMore(outgrown)}`;
     return { type, status: 'True', reason: 'ReplacingVolumes', message };
   }
@@ -387,7 +402,21 @@ function reconciling(findings: Findings): ClusterIntent | null {
     const message = `volumes are growing: ${andMore(growing)}`;
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
-  return null;
+  return arriving(view);
+}
+
+/** A new member has its vote some time before its pod is ready, and only then may a drain take another. */
+function arriving({ observed, members }: ClusterView): ClusterIntent | null {
+  const type = 'Reconciling';
+  const reason = observed.previous?.conditions.find((one) => one.type === type)?.reason;
+  if (reason !== 'ReplacingMember' && reason !== 'ChangingMembers') return null;
+  const late = members.filter(({ name }) => {
+    const facts = observed.members.get(name);
+    return facts?.status?.quorum === true && !isHealthy(facts) && !hasFullDisk(facts);
+  });
+  if (late.length === 0) return null;
+  const message = `not ready yet: ${andMore(late.map(({ name }) => name))}`;
+  return { type, status: 'True', reason, message };
 }
 
 function stalled(findings: Findings): ClusterIntent | null {

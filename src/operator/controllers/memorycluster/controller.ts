@@ -17,7 +17,7 @@ import type { Observed, OperatorConfig } from './observed.ts';
 import { Obstacles } from './obstacles.ts';
 import { plan } from './plan.ts';
 import { Fleet } from './fleet.ts';
-import { type CommandsRun, withCommands } from './commands.ts';
+import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
 import { Troubles } from './troubles.ts';
 
 /** Rounds of one look: each brings a new cluster a step on, without a wait for the caches in between. */
@@ -61,6 +61,10 @@ export class MemoryClusterController {
     for (let round = 1; ; round++) {
       const gathered = await this.#observe(key, object);
       const { previous } = gathered;
+      // Kept any longer, a note would come back when newer ones have pushed it out of the status.
+      for (const { name, token } of previous?.commands ?? []) {
+        if (ran.get(name)?.token === token) ran.delete(name);
+      }
       const now = new Date().toISOString();
       // No wait from here to the note: see fleet.ts.
       const others = this.#world.caches.MemoryCluster.keys().filter((other) => other !== key);
@@ -84,8 +88,10 @@ export class MemoryClusterController {
         await this.#setFinalizers(object, finalizers);
         return SOON_MS;
       }
-      await this.#world.applier.patchStatus(object, withCommands(status, ran.values()));
+      const written = withCommands(status, ran.values());
+      await this.#world.applier.patchStatus(object, written);
       const changes = events.filter(({ occasion }) => occasion === undefined);
+      changes.push(...commandEvents(previous?.commands ?? [], written.commands));
       for (const event of changes) await this.#world.recorder.record(object, event);
       this.#publish(key, observed, status);
       const [failure] = outcome?.failures ?? [];
@@ -100,7 +106,7 @@ export class MemoryClusterController {
     await this.#world.applier.patchMetadata('MemoryCluster', namespace, name, patch);
   }
 
-  /** The last command of each name that this process has run for the cluster. */
+  /** The last command of each name that this process has run for the cluster, until its note was read. */
   #ranFor(key: string, { metadata }: KubeObject): Map<string, CommandsRun[number]> {
     const uid = metadata.uid ?? '';
     const known = this.#ran.get(key);

@@ -3,7 +3,7 @@
  * it has no pod, and at its turn (rollout.ts), never otherwise: a newer operator must restart nobody. Pure.
  */
 import { ownedBy } from '#operator/kube/apply.ts';
-import { numberAt, stringAt } from '#operator/kube/object.ts';
+import { listAt, numberAt, stringAt } from '#operator/kube/object.ts';
 import type { KubeObject } from '#operator/kube/object.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import {
@@ -15,6 +15,7 @@ import {
 import { logOldSpaceMib } from '#operator/resources/memory.ts';
 import {
   ANNOTATIONS,
+  claimName,
   identityConfigMapName,
   LABELS,
   memberServiceName,
@@ -143,6 +144,24 @@ export function isCurrent(view: ClusterView, member: Member): boolean {
   const template = templateHash(live);
   const pod = view.observed.members.get(member.name)?.pod ?? null;
   return template === wanted && (pod === null || pod.specHash === wanted);
+}
+
+/** Its template was written, and its pod is still that of before. */
+export function isInItsTurn(view: ClusterView, member: Member): boolean {
+  const live = liveSet(view, member);
+  const pod = view.observed.members.get(member.name)?.pod ?? null;
+  return live !== undefined && pod !== null && pod.specHash !== templateHash(live);
+}
+
+/** Its template still names a claim that was left behind. */
+export function isChangingClaim(view: ClusterView, member: Member): boolean {
+  const wanted = wantedClaim(view, member);
+  const volumes = listAt(liveSet(view, member), 'spec', 'template', 'spec', 'volumes');
+  return !volumes.some((one) => stringAt(one, 'persistentVolumeClaim', 'claimName') === wanted);
+}
+
+export function wantedClaim({ claimGenerations }: ClusterView, { name }: Member): string {
+  return claimName(name, claimGenerations.get(name) ?? 1);
 }
 
 export function wantedHash(view: ClusterView, member: Member): string {

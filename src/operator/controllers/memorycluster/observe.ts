@@ -34,7 +34,7 @@ import type {
 } from './observed.ts';
 import { rosterOf } from './roster.ts';
 import { readSettings } from './settings-secret.ts';
-import { SETTLED_MS } from './troubles.ts';
+import { claimsOf, SETTLED_MS } from './troubles.ts';
 import type { Troubles } from './troubles.ts';
 
 /** Kinds whose objects a cluster owns and plan() compares. */
@@ -147,6 +147,7 @@ function podFacts(pod: KubeObject, nodes: ReadonlyMap<string, NodeFacts>): PodFa
     readySince: stringAt(condition('Ready'), 'lastTransitionTime'),
     deleting: deletionTimestamp !== undefined,
     specHash: annotations[ANNOTATIONS.specHash] ?? '',
+    claim: claimsOf(pod).at(0) ?? '',
     roleLabel: labels[LABELS.role] ?? '',
     zone: nodes.get(stringAt(pod, 'spec', 'nodeName'))?.zone ?? '',
     unschedulable: hasLasted(scheduled) ? stringAt(scheduled, 'message') : '',

@@ -74,6 +74,8 @@ export interface PodFacts {
   readonly readySince: string;
   readonly deleting: boolean;
   readonly specHash: string;
+  /** The name of the one that it mounts. */
+  readonly claim: string;
   readonly roleLabel: string;
   /** '' when its node is unknown or has no zone. */
   readonly zone: string;

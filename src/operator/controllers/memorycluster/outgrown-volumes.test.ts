@@ -26,10 +26,11 @@ function refused({
   size = '20Gi',
   reclaimPolicy = 'Retain',
   isProvisioned = true,
+  maintenanceWindow = '',
 } = {}): Observed {
   const base = serving({ spec: { storage: { size: '10Gi' } } });
   const { cluster, object } = created({
-    spec: { storage: { size, reclaimPolicy } },
+    spec: { storage: { size, reclaimPolicy }, maintenanceWindow },
     generation: 2,
   });
   const obstacles = small.map(
@@ -102,6 +103,13 @@ test.each([
 ])('claims stay, and a person is told, where %s', (_, input) => {
   expect(givenUp(refused(input))).toEqual([]);
   expect(reasonOf(plan(refused(input), NOW).status, 'Stalled')).toBe('Refused');
+});
+
+test('new volumes wait for a maintenance window', () => {
+  const early = refused({ maintenanceWindow: 'sun:05:00-sun:06:00' });
+  expect(givenUp(early)).toEqual([]);
+  expect(plan(early, NOW).status.pendingUpdates?.waitingFor).toBe('MaintenanceWindow');
+  expect(givenUp(refused({ maintenanceWindow: 'thu:00:00-thu:01:00' }))).toHaveLength(1);
 });
 
 test('claims stay when the size was taken back', () => {

@@ -2,7 +2,7 @@
  * Volumes that are smaller than the spec says, of a StorageClass that cannot expand them. Their members get new ones,
  * one in the whole cluster at a time and only while nothing else is amiss: the claim is marked as left behind, which
  * gives the member its turn (rollout.ts), and it comes back as after any lost disk. No claim is deleted before its
- * successor votes. Pure.
+ * successor votes. A volume that a person has ordered to be rebuilt (orders.ts) goes the same way. Pure.
  */
 import { parseQuantity } from '#operator/api/quantity.ts';
 import type { KubeObject } from '#operator/kube/object.ts';
@@ -18,16 +18,20 @@ import { capacityOf, claimOf, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { LEAST_VOTERS } from './membership.ts';
 import { isResharding } from './moves.ts';
-import { isCurrent, volumeSizeOf } from './objects.ts';
+import { volumeSizeOf } from './objects.ts';
 import type { Obstacle } from './observed.ts';
+import type { OrdersPlan } from './orders.ts';
+import type { RolloutPlan } from './rollout.ts';
+import { canSpare } from './spare.ts';
 
 /** The API server's words. What a quota or a webhook refuses, a new claim would not mend. */
 const CANNOT_EXPAND = 'must support resize';
 /** On claims whose volume was made for them. Where a person made it, there may be no other one. */
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
 const OUTGROWN = 'outgrown';
+const REBUILT = 'rebuilt';
 
-interface OutgrownVolume {
+interface Volume {
   readonly member: Member;
   readonly claim: KubeObject;
 }
@@ -37,8 +41,10 @@ interface VolumePlan {
   readonly events: readonly EventInput[];
 }
 
+const NOTHING: VolumePlan = { actions: [], events: [] };
+
 /** Those that are still to be replaced. */
-export function outgrownVolumes(view: ClusterView): readonly OutgrownVolume[] {
+export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   const { observed, claimGenerations } = view;
   const refusals = observed.obstacles.filter(({ message }) => message.includes(CANNOT_EXPAND));
   const refused = new Set(refusals.map(({ object }) => observed.live.get(object)));
@@ -60,14 +66,19 @@ export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
   return obstacles.filter(({ object, message }) => {
     const claim = live.get(object);
     if (claim === undefined || !message.includes(CANNOT_EXPAND)) return true;
-    return !replaced.has(claim) && !wasOutgrown(claim);
+    return !replaced.has(claim) && !wasReplaced(claim);
   });
 }
 
-export function planVolumes(view: ClusterView): VolumePlan {
-  const outgrown = outgrownVolumes(view);
+export function planVolumes(
+  view: ClusterView,
+  rollout: RolloutPlan,
+  { rebuild }: OrdersPlan,
+): VolumePlan {
+  if (rebuild !== undefined) return planRebuild(view, rollout, rebuild);
+  const outgrown = rollout.holdsBack ? [] : outgrownVolumes(view);
   const removed = removals(view);
-  if (outgrown.length + removed.length === 0 || !isAtRest(view)) return { actions: [], events: [] };
+  if (outgrown.length + removed.length === 0 || !isAtRest(view, rollout)) return NOTHING;
   const next = nextOf(view, outgrown);
   if (next === undefined) return { actions: removed, events: [] };
   const { name, uid = '' } = next.claim.metadata;
@@ -81,11 +92,26 @@ export function planVolumes(view: ClusterView): VolumePlan {
   };
 }
 
+/** With a member that is not healthy nothing comes to rest: it goes as soon as the others are a majority. */
+function planRebuild(
+  view: ClusterView,
+  rollout: RolloutPlan,
+  { member, claim }: Volume,
+): VolumePlan {
+  const waits = isHealthy(view.observed.members.get(member.name)) && !isAtRest(view, rollout);
+  if (waits || view.context.spec.suspend || !canSpare(view, member)) return NOTHING;
+  const { name, uid = '' } = claim.metadata;
+  const note = `${member.name} gives up the claim ${name} as ordered, and gets a new volume`;
+  return {
+    actions: [{ type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: REBUILT }],
+    events: [
+      { type: 'Normal', reason: 'RebuildingMember', action: 'Replace', note, occasion: uid },
+    ],
+  };
+}
+
 /** In the order of restarts. */
-function nextOf(
-  { observed }: ClusterView,
-  outgrown: readonly OutgrownVolume[],
-): OutgrownVolume | undefined {
+function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume | undefined {
   const next = nextRolloutStep(
     outgrown.map(({ member: { name, shard } }) => {
       const role = observed.members.get(name)?.status?.role ?? 'unformed';
@@ -96,10 +122,12 @@ function nextOf(
 }
 
 /** Every member runs on its newest claim, votes and has the log. */
-function isAtRest(view: ClusterView): boolean {
+function isAtRest(view: ClusterView, { outdated }: RolloutPlan): boolean {
   const { observed, context, members, shards } = view;
   if (context.spec.suspend || isResharding(view) || !shards.every(isWhole)) return false;
-  return members.every((one) => isHealthy(observed.members.get(one.name)) && isCurrent(view, one));
+  return (
+    outdated.length === 0 && members.every(({ name }) => isHealthy(observed.members.get(name)))
+  );
 }
 
 function isWhole(shard: ShardView): boolean {
@@ -114,12 +142,12 @@ function removals({ observed, context, clusterId }: ClusterView): readonly Actio
   if (context.spec.storage.reclaimPolicy === 'Retain') return [];
   return allClaimsOf(observed).flatMap((claim): readonly Action[] => {
     const { name, uid = '', deletionTimestamp } = claim.metadata;
-    if (!wasOutgrown(claim) || clusterIdOf(claim) !== clusterId) return [];
+    if (!wasReplaced(claim) || clusterIdOf(claim) !== clusterId) return [];
     if (deletionTimestamp !== undefined) return [];
     return [{ type: 'remove-object', kind: 'PersistentVolumeClaim', name, uid }];
   });
 }
 
-function wasOutgrown({ metadata }: KubeObject): boolean {
-  return metadata.labels?.[LABELS.retired] === OUTGROWN;
+function wasReplaced({ metadata }: KubeObject): boolean {
+  return [OUTGROWN, REBUILT].includes(metadata.labels?.[LABELS.retired] ?? '');
 }

@@ -20,6 +20,7 @@ import { foreignClaims, objectActions } from './objects.ts';
 import { moveActions, reshardingEvents } from './moves.ts';
 import type { Standing } from './fleet.ts';
 import type { Observed } from './observed.ts';
+import { planOrders } from './orders.ts';
 import { planVolumes } from './outgrown-volumes.ts';
 import { recoveryActions } from './recovery.ts';
 import { report, reportUnreadable } from './report.ts';
@@ -69,19 +70,16 @@ export function plan(observed: Observed, now: string): Plan {
     };
   }
   const settings = planSettings(view);
-  const rollout = planRollout(view, now);
+  const orders = planOrders(view);
+  const rollout = planRollout(view, orders.restarts, now);
   const upgrade = planUpgrade(view, rollout, now);
   const standing = standingOf(view, rollout, upgrade);
-  const status = report({ view, settings, rollout, spread: spreadOf(view), upgrade, last }, now);
-  const restarts = rollout.actions.flatMap((action): EventInput[] => {
-    if (action.type !== 'restart-pod') return [];
-    const note = `restarting ${action.pod} for its new template`;
-    return [
-      { type: 'Normal', reason: 'RestartingMember', action: 'Rollout', note, occasion: action.uid },
-    ];
-  });
+  const status = report(
+    { view, settings, orders, rollout, spread: spreadOf(view), upgrade, last },
+    now,
+  );
   const follows = upgrade.image !== view.intent.image;
-  const events = [...tell(observed, status), ...restarts];
+  const events = [...tell(observed, status), ...rollout.events];
   if (follows) {
     const note = `members follow the operator to the image ${upgrade.image}, one by one`;
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
@@ -96,7 +94,7 @@ export function plan(observed: Observed, now: string): Plan {
     return { actions, status, events, context, requeueAfterMs, finalizers, standing };
   }
   const gone = goneVolumes(view, now);
-  const volumes = planVolumes(view);
+  const volumes = planVolumes(view, rollout, orders);
   events.push(...gone.map(tellOf), ...volumes.events);
   const actions = [
     ...gone.map(replacementOf),
@@ -216,6 +214,11 @@ function tell(observed: Observed, status: MemoryClusterStatus): readonly EventIn
     return event === null ? [] : [event];
   });
   events.push(...reshardingEvents(observed.previous, status));
+  const notBefore = status.pendingUpdates?.notBefore;
+  if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {
+    const note = `restarts wait for the maintenance window at ${notBefore}, or for holdfast.dev/apply-now`;
+    events.push({ type: 'Normal', reason: 'ChangeWaits', action: 'Rollout', note });
+  }
   for (const shard of status.shards) {
     const was = observed.previous?.shards.find(({ name }) => name === shard.name);
     if (shard.bootstrapped && was?.bootstrapped !== true) {

@@ -13,7 +13,13 @@ import {
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { type GivenCommand, newCommands, RECOVER } from './commands.ts';
+import {
+  type EndedCommand,
+  type GivenCommand,
+  newCommands,
+  RECOVER,
+  refusalText,
+} from './commands.ts';
 
 interface GivenRecovery {
   readonly command: CommandRun;
@@ -37,21 +43,12 @@ export function recoveryActions(view: ClusterView): readonly Action[] {
 }
 
 /** Orders that need nothing done any more, and what is noted of them. */
-export function endedRecoveries(
-  view: ClusterView,
-): readonly (CommandRun & { readonly result: string })[] {
+export function endedRecoveries(view: ClusterView): readonly EndedCommand[] {
   return givenRecoveries(view).flatMap(({ command, plan }) => {
     if ('isDone' in plan) return [{ ...command, result: 'Done' }];
     return 'refused' in plan ? [{ ...command, result: refusalText(plan.refused) }] : [];
   });
 }
-
-/** As `status.commands` has it. */
-export function refusalText(why: string): string {
-  return `Refused: ${why}`.slice(0, LONGEST_RESULT);
-}
-
-const LONGEST_RESULT = 253;
 
 /** What is left of shards without a majority, and what a person can do. */
 export function describeLoss(view: ClusterView, lost: readonly ShardView[]): string {

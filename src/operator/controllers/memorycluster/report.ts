@@ -16,17 +16,15 @@ import { type Member, shardName } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 import { hasFullDisk, isHealthy } from './cluster-view.ts';
-import { lastCommands } from './commands.ts';
+import { endedCommands, lastCommands } from './commands.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isBootstrapped, judgeAll, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
-import { isResharding, progressOf } from './moves.ts';
+import { isResharding } from './moves.ts';
 import type { Observed } from './observed.ts';
+import { pendingUpdates } from './pending-updates.ts';
 import { endedRecoveries } from './recovery.ts';
 import { hasServed, reportRestore } from './restore.ts';
-
-/** As many as the schema of `pendingUpdates.members` admits; the others come when these have changed. */
-const MOST_PENDING = 500;
 
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
@@ -48,12 +46,12 @@ export function reportUnreadable(observed: Observed, now: string): MemoryCluster
 
 /** @param now RFC 3339 */
 export function report(findings: Findings, now: string): MemoryClusterStatus {
-  const { view, settings, rollout, spread, last } = findings;
+  const { view, settings, orders, rollout, spread, last } = findings;
   const { observed, context, intent } = view;
   const { spec } = context;
   const { previous } = observed;
   const generation = observed.object.metadata.generation ?? 0;
-  const outdated = new Set(rollout.outdated);
+  const outdated = new Set([...rollout.outdated, ...rollout.returning]);
   const shards = view.shards.map((shard) => reportShard(view, shard, outdated));
   const first = view.shards.find(({ leaving }) => !leaving);
   const failover = lastFailover(view, shards, now);
@@ -77,10 +75,11 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
       desiredRevision: settings.settings.revision,
     },
     ...certificates(view),
-    ...pendingUpdates(findings),
+    ...pendingUpdates(findings, now),
     ...reportRestore(observed),
     inactiveFields: [...inactiveFields(spec), ...inactiveParameters(spec.parameters)],
     commands: commandsRun(findings, now),
+    ...(orders.running.length === 0 ? {} : { runningCommands: orders.running }),
     ...(failover === undefined ? {} : { lastFailover: failover }),
     conditions: mergeConditions<typeof CLUSTER_CONDITIONS>(
       previous?.conditions ?? [],
@@ -91,42 +90,30 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
   };
 }
 
-/** Members on their way, else the image that all of them wait for. */
-function pendingUpdates({
-  view,
-  rollout,
-  upgrade,
-}: Findings): Pick<MemoryClusterStatus, 'pendingUpdates'> {
-  const isWaiting = rollout.outdated.length === 0;
-  const resharding = progressOf(view);
-  const moving = resharding === undefined ? {} : { resharding };
-  if (isWaiting && upgrade.pending === '') {
-    return resharding === undefined ? {} : { pendingUpdates: { ...moving, members: [] } };
-  }
-  const members = isWaiting ? view.members.map(({ name }) => name) : rollout.outdated;
-  const { waitingFor } = isWaiting ? upgrade : rollout;
-  return {
-    pendingUpdates: {
-      ...moving,
-      members: members.slice(0, MOST_PENDING),
-      ...(isWaiting ? { image: upgrade.pending } : {}),
-      ...(waitingFor === '' ? {} : { waitingFor }),
-    },
-  };
-}
-
-function commandsRun({ view, upgrade }: Findings, time: string): MemoryClusterStatus['commands'] {
+function commandsRun(
+  { view, orders, upgrade }: Findings,
+  time: string,
+): MemoryClusterStatus['commands'] {
   const before = view.observed.previous?.commands ?? [];
-  const ended = [...endedRecoveries(view), ...(upgrade.command === null ? [] : [upgrade.command])];
+  const ended = [
+    ...orders.ended,
+    ...endedCommands(view),
+    ...endedRecoveries(view),
+    ...(upgrade.command === null ? [] : [upgrade.command]),
+  ];
   if (ended.length === 0) return before;
   const runs = ended.map(({ name, token, result }) => ({ name, token, result, time }));
   return lastCommands([...before, ...runs]);
 }
 
-function effective({ view, upgrade }: Findings): NonNullable<MemoryClusterStatus['effective']> {
+function effective({
+  view,
+  rollout,
+  upgrade,
+}: Findings): NonNullable<MemoryClusterStatus['effective']> {
   const { context, intent, memory } = view;
   const { spec } = context;
-  return {
+  const accepted = {
     numShards: spec.numShards,
     numReplicasPerShard: spec.numReplicasPerShard,
     image: upgrade.image,
@@ -138,10 +125,17 @@ function effective({ view, upgrade }: Findings): NonNullable<MemoryClusterStatus
     zoneSpread: intent.zoneSpread,
     durability: spec.durability,
   };
+  if (rollout.held.length === 0) return accepted;
+  // What waits is not in force: so it can be taken back, and less memory is judged anew until the day that it begins.
+  const { image, engineVersion, resources, maxmemoryBytes, durability } = {
+    ...accepted,
+    ...view.observed.previous?.effective,
+  };
+  return { ...accepted, image, engineVersion, resources, maxmemoryBytes, durability };
 }
 
 function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> {
-  const { view, rollout } = findings;
+  const { view, orders, rollout } = findings;
   const { previous } = view.observed;
   if (view.intent.waits) return 'create-failed';
   if (!hasServed(previous) && !view.settled.every((shard) => shard.serves)) {
@@ -151,7 +145,9 @@ function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> 
   if (reason === 'MembersUnknown' && previous?.phase !== undefined) return previous.phase;
   if (reason === 'ShardUnavailable' || reason === 'Suspended') return 'unavailable';
   const isChanging =
-    rollout.outdated.length > 0 || view.shards.some(isReshaping) || isResharding(view);
+    rollout.outdated.length + rollout.returning.length + orders.running.length > 0 ||
+    view.shards.some(isReshaping) ||
+    isResharding(view);
   return isChanging ? 'updating' : 'available';
 }
 

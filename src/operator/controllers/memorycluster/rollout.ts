@@ -1,4 +1,5 @@
-/** The members' turns: who is restarted next for its new template, and roles on pods. Pure. */
+/** The members' turns: who is restarted next for its new template or by order, and roles on pods. Pure. */
+import type { EventInput } from '#operator/kube/recorder.ts';
 import { nextRolloutStep } from '#operator/topology/rollout.ts';
 import type { RolloutMember } from '#operator/topology/rollout.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -6,26 +7,98 @@ import type { Action } from './actions.ts';
 import { isNew } from './addresses.ts';
 import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { desiredSet, isCurrent, liveSet, templateHash, wantedHash } from './objects.ts';
+import { cannotWait, holdsChangesBack } from './maintenance.ts';
+import {
+  desiredSet,
+  isCurrent,
+  liveSet,
+  templateHash,
+  wantedClaim,
+  wantedHash,
+} from './objects.ts';
+import { canSpare } from './spare.ts';
 
 export interface RolloutPlan {
   readonly actions: readonly Action[];
-  /** Members that still have to change, for status. */
+  readonly events: readonly EventInput[];
+  /** Members that still have to be restarted, for status. */
   readonly outdated: readonly string[];
+  /** Members that were, and are not back yet. */
+  readonly returning: readonly string[];
+  /** Do changes wait for the maintenance window? */
+  readonly holdsBack: boolean;
+  /** Members whose new template does. */
+  readonly held: readonly string[];
   /** What the rollout waits for; '' when it does not. */
   readonly waitingFor: string;
 }
 
-const NOTHING: RolloutPlan = { actions: [], outdated: [], waitingFor: '' };
+type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 
-/** @param now RFC 3339 */
-export function planRollout(view: ClusterView, now: string): RolloutPlan {
-  if (view.context.spec.suspend) return NOTHING;
-  const { observed, members, shards } = view;
+const NOTHING: Turn = { actions: [], events: [], waitingFor: '' };
+const UNTIL_HEALTHY: Turn = { ...NOTHING, waitingFor: 'MembersHealthy' };
+
+/**
+ * @param ordered members that a person wants restarted
+ * @param now RFC 3339
+ */
+export function planRollout(
+  view: ClusterView,
+  ordered: ReadonlySet<string>,
+  now: string,
+): RolloutPlan {
+  const holdsBack = holdsChangesBack(view, now);
   // Who is to leave is restarted no more.
-  const existing = members.filter(
+  const existing = (view.context.spec.suspend ? [] : view.members).filter(
     (member) => member.leaving !== true && liveSet(view, member) !== undefined,
   );
+  const changing = existing.filter((member) => !isCurrent(view, member));
+  const due = new Set(changing.filter((member) => !holdsBack || cannotWait(view, member, now)));
+  const outdated = new Set(
+    existing.filter((member) => due.has(member) || ordered.has(member.name)),
+  );
+  // A new template may mend a shard without a majority. An order does not, and an empty disk makes it worse.
+  const mayGo = (member: Member): boolean =>
+    (due.has(member) && !givesUpDisk(view, member)) || canSpare(view, member);
+  const going = new Set([...outdated].filter(mayGo));
+  const isBlocked = outdated.size > 0 && going.size === 0;
+  return {
+    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing, going, ordered }, now)),
+    outdated: [...outdated].map(({ name }) => name),
+    returning: returning(
+      view,
+      existing.filter((member) => !outdated.has(member)),
+    ),
+    holdsBack,
+    held: changing.filter((member) => !outdated.has(member)).map(({ name }) => name),
+  };
+}
+
+/** It runs on a disk that counts, and would come back with an empty one. */
+function givesUpDisk(view: ClusterView, member: Member): boolean {
+  const pod = view.observed.members.get(member.name)?.pod ?? null;
+  return pod !== null && pod.ip !== '' && pod.claim !== wantedClaim(view, member);
+}
+
+function returning({ observed }: ClusterView, members: readonly Member[]): readonly string[] {
+  const before = observed.previous?.shards.flatMap((shard) => shard.members) ?? [];
+  const updating = new Set(
+    before.filter(({ state }) => state === 'updating').map(({ name }) => name),
+  );
+  return members.flatMap(({ name }) => {
+    const facts = observed.members.get(name);
+    return updating.has(name) && !isHealthy(facts) && !hasFullDisk(facts) ? [name] : [];
+  });
+}
+
+interface Queue {
+  readonly existing: readonly Member[];
+  readonly going: ReadonlySet<Member>;
+  readonly ordered: ReadonlySet<string>;
+}
+
+function nextTurn(view: ClusterView, { existing, going, ordered }: Queue, now: string): Turn {
+  const { observed, shards } = view;
   const rollout = existing.map((member): RolloutMember => {
     const facts = observed.members.get(member.name);
     const inTouch = facts?.status?.quorum === true && facts.pod?.deleting === false;
@@ -35,25 +108,21 @@ export function planRollout(view: ClusterView, now: string): RolloutPlan {
       role: facts?.status?.role ?? 'unformed',
       healthy: isHealthy(facts),
       ...(hasFullDisk(facts) ? { fullDisk: { inTouch } } : {}),
-      current: isCurrent(view, member),
+      current: !going.has(member),
     };
   });
-  const outdated = rollout.filter(({ current }) => !current).map(({ name }) => name);
   const next = nextRolloutStep(rollout);
   if (next.step === 'done') return NOTHING;
-  if (next.step === 'wait') return { actions: [], outdated, waitingFor: 'MembersHealthy' };
+  if (next.step === 'wait') return UNTIL_HEALTHY;
   const member = existing.find(({ name }) => name === next.member);
   if (member === undefined) return NOTHING;
   // A healthy voter is not missing while the voters change.
   const isChanging = shards.some(({ membership }) => membership?.step === 'change');
-  if (isChanging && isHealthy(observed.members.get(member.name))) {
-    return { actions: [], outdated, waitingFor: 'MembersHealthy' };
-  }
-  if (next.handOver && replicasOf(member, existing).some(({ name }) => isNew(view, name, now))) {
-    return { actions: [], outdated, waitingFor: 'NamesKnown' };
-  }
-  const actions = next.handOver ? handOver(view, member) : restart(view, member);
-  return { actions, outdated, waitingFor: '' };
+  if (isChanging && isHealthy(observed.members.get(member.name))) return UNTIL_HEALTHY;
+  if (!next.handOver) return restart(view, member, ordered.has(member.name));
+  return replicasOf(member, existing).some(({ name }) => isNew(view, name, now))
+    ? { ...NOTHING, waitingFor: 'NamesKnown' }
+    : { ...NOTHING, actions: handOver(view, member) };
 }
 
 function replicasOf(primary: Member, members: readonly Member[]): readonly Member[] {
@@ -63,7 +132,7 @@ function replicasOf(primary: Member, members: readonly Member[]): readonly Membe
 }
 
 /** Writes the template, then has the pod made again from it. */
-function restart(view: ClusterView, member: Member): readonly Action[] {
+function restart(view: ClusterView, member: Member, isOrdered: boolean): Turn {
   const facts = view.observed.members.get(member.name);
   const wanted = wantedHash(view, member);
   const live = liveSet(view, member);
@@ -72,11 +141,19 @@ function restart(view: ClusterView, member: Member): readonly Action[] {
     actions.push({ type: 'apply', manifest: desiredSet(view, member) });
   }
   const pod = facts?.pod ?? null;
-  if (pod !== null && !pod.deleting && pod.specHash !== wanted) {
-    const force = !isHealthy(facts);
-    actions.push({ type: 'restart-pod', pod: pod.name, uid: pod.uid, force });
+  if (pod === null || pod.deleting || (pod.specHash === wanted && !isOrdered)) {
+    return { ...NOTHING, actions };
   }
-  return actions;
+  actions.push({ type: 'restart-pod', pod: pod.name, uid: pod.uid, force: !isHealthy(facts) });
+  const note = `restarting ${pod.name} ${isOrdered ? 'as ordered' : 'for its new template'}`;
+  const event: EventInput = {
+    type: 'Normal',
+    reason: 'RestartingMember',
+    action: 'Rollout',
+    note,
+    occasion: pod.uid,
+  };
+  return { ...NOTHING, actions, events: [event] };
 }
 
 function handOver(view: ClusterView, member: Member): readonly Action[] {

@@ -90,7 +90,7 @@ export class Troubles {
   }
 }
 
-function claimsOf(pod: KubeObject): readonly string[] {
+export function claimsOf(pod: KubeObject): readonly string[] {
   return listAt(pod, 'spec', 'volumes')
     .map((volume) => stringAt(volume, 'persistentVolumeClaim', 'claimName'))
     .filter((name) => name !== '');

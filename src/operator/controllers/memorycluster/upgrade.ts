@@ -9,8 +9,9 @@ import { isReshaping } from '#operator/topology/shard.ts';
 import { isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { newCommands } from './commands.ts';
-import type { GivenCommand } from './commands.ts';
+import type { EndedCommand } from './commands.ts';
 import type { Standing } from './fleet.ts';
+import { hasChangesAhead } from './maintenance.ts';
 import { isResharding } from './moves.ts';
 import { hasServed } from './restore.ts';
 import type { RolloutPlan } from './rollout.ts';
@@ -23,7 +24,7 @@ export interface UpgradePlan {
   /** What it waits for; '' when it does not. */
   readonly waitingFor: string;
   /** The command apply-now, when this plan carries it out. */
-  readonly command: (GivenCommand & { readonly result: string }) | null;
+  readonly command: EndedCommand | null;
 }
 
 /** @param now RFC 3339 */
@@ -40,9 +41,11 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   const command = newCommands(view).find(({ name }) => name === 'apply-now');
   const follows = image !== '' && image !== intent.image && spec.image === '' && !isOlder;
   if (command !== undefined) {
-    return follows
-      ? { ...stays, image, command: { ...command, result: 'Done' } }
-      : { ...stays, command: { ...command, result: 'NothingToApply' } };
+    const letsThrough = spec.maintenanceWindow !== '' && hasChangesAhead(view);
+    // An upgrade cannot be taken back: who has turned them off gets none along with a change.
+    const upgrades = follows && (spec.autoMinorVersionUpgrade || !letsThrough);
+    const result = upgrades || letsThrough ? 'Done' : 'NothingToApply';
+    return { ...stays, ...(upgrades ? { image } : {}), command: { ...command, result } };
   }
   if (!follows || !spec.autoMinorVersionUpgrade) return stays;
   const waitingFor = !isOpen(intent.maintenanceWindow, now)

@@ -238,6 +238,7 @@ function podOf(observed: Observed, member: Member, zone: string): PodFacts {
     readySince: '2025-12-31T00:00:00Z',
     deleting: false,
     specHash: stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash),
+    claim: `${member.name}-1`,
     roleLabel: '',
     zone,
     unschedulable: '',
