@@ -1,11 +1,10 @@
-/** Verbs that change something: they ask before, tell the operator or Kubernetes, and wait for the end. */
+/** Verbs that change something: they ask before, tell the operator, and wait for the end. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { KubeObject } from '#operator/kube/object.ts';
 import { applyNow } from './apply-now.ts';
 import { failover } from './failover.ts';
 import { rebuild } from './rebuild.ts';
 import { restart } from './restart.ts';
-import { CLUSTERS, Kubernetes, PODS } from './testing/kubernetes.ts';
+import { CLUSTERS, Kubernetes } from './testing/kubernetes.ts';
 
 let kube: Kubernetes;
 
@@ -78,57 +77,47 @@ test.each([
   },
 );
 
-/** Makes a pod again under another uid when it is evicted, as its StatefulSet does. */
-function evictionsWork(onEvicted: (pod: KubeObject) => void = () => undefined): string[] {
-  const evicted: string[] = [];
-  kube.refuse = ({ method, path, query }) => {
-    const [, name = ''] = /\/pods\/([^/]+)\/eviction$/.exec(path) ?? [];
-    if (method !== 'POST' || name === '') return null;
-    if (query.get('dryRun') === 'All') return { status: 201, body: {} };
-    const pod = kube.server.object(`${PODS}/${name}`);
-    if (pod === undefined) return { status: 404, body: {} };
-    evicted.push(name);
-    kube.server.put(PODS, { ...pod, metadata: { ...pod.metadata, uid: `${name}-again` } });
-    onEvicted(pod);
-    return { status: 201, body: {} };
-  };
-  return evicted;
+function annotation(name: string): string {
+  return (
+    kube.server.object(`${CLUSTERS}/shop`)?.metadata.annotations?.[`holdfast.dev/${name}`] ?? ''
+  );
 }
 
-test('restart evicts one member after the other, the primary last', async () => {
-  const evicted = evictionsWork();
+test('restart tells of each member that the operator has brought back', async () => {
+  const members = ['shop-0001-l01', 'shop-0001-002', 'shop-0001-001'].map((name) => ({ name }));
+  kube.refuse = () => {
+    if (annotation('restart') === '') return null;
+    members.shift();
+    const command = { name: 'restart', token: annotation('restart').slice(1) };
+    const status =
+      members.length > 0
+        ? { runningCommands: [{ ...command, members }] }
+        : { commands: [{ ...command, result: 'Done' }] };
+    return { status: 200, body: { ...kube.server.object(`${CLUSTERS}/shop`), status } };
+  };
   const { stdout } = await kube.run(restart, ['shop'], { yes: true });
-  expect(evicted).toEqual(['shop-0001-l01-0', 'shop-0001-002-0', 'shop-0001-001-0']);
-  expect(stdout).toContain('shop-0001-001 is back (3 of 3)\n');
+  expect(stdout).toBe(
+    'shop-0001-l01 is back (1 of 3)\nshop-0001-002 is back (2 of 3)\nshop-0001-001 is back (3 of 3)\n',
+  );
 });
 
-const CLAIMS = '/api/v1/namespaces/app/persistentvolumeclaims';
+test('restart orders the members that are named, and no others', async () => {
+  operatorAnswers('restart', { result: 'Done' });
+  const restarted = ['shop-0001-002', 'shop-0001-l01'];
+  const { stdout } = await kube.run(restart, ['shop', ...restarted], { yes: true, output: 'json' });
+  expect(JSON.parse(stdout)).toEqual({ restarted });
+  expect(annotation('restart')).toMatch(/^shop-0001-002,shop-0001-l01@\w+$/);
+});
 
-function putClaim(): void {
-  const metadata = { name: 'shop-0001-002-1', namespace: 'app' };
-  kube.server.put(CLAIMS, { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata });
-  const pod = kube.server.object(`${PODS}/shop-0001-002-0`);
-  const volume = { name: 'data', persistentVolumeClaim: { claimName: metadata.name } };
-  if (pod !== undefined) kube.server.put(PODS, { ...pod, spec: { volumes: [volume] } });
-}
-
-test('rebuild deletes the claim, has the pod made again, and waits for a new member with a vote', async () => {
-  putClaim();
-  evictionsWork(() => {
-    const cluster = kube.server.object(`${CLUSTERS}/shop`);
-    const text = JSON.stringify(cluster).replaceAll('id-shop-0001-002', 'id-new');
-    kube.server.put(CLUSTERS, JSON.parse(text) as KubeObject);
-  });
+test('rebuild tells the operator, and waits until the member is back', async () => {
+  operatorAnswers('rebuild', { result: 'Done' });
   const { stdout } = await kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
   expect(stdout).toContain('shop-0001-002 is back with a new disk');
-  expect(kube.server.object(`${CLAIMS}/shop-0001-002-1`)).toBeUndefined();
+  expect(annotation('rebuild')).toMatch(/^shop-0001-002@\w+$/);
 });
 
-test('rebuild deletes nothing while the shard cannot spare the member', async () => {
-  putClaim();
-  kube.refuse = ({ path }) =>
-    path.endsWith('/eviction') ? { status: 429, body: { reason: 'TooManyRequests' } } : null;
+test('a rebuild that is refused fails with the words of the operator', async () => {
+  operatorAnswers('rebuild', { result: 'Refused: shard 0001 cannot spare shop-0001-002 now' });
   const run = kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
-  await expect(run).rejects.toThrow('the shard cannot spare shop-0001-002 now');
-  expect(kube.server.object(`${CLAIMS}/shop-0001-002-1`)).toBeDefined();
+  await expect(run).rejects.toThrow('cannot spare shop-0001-002 now');
 });

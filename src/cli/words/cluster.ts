@@ -257,7 +257,7 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
       lines.push(condition.message);
     }
   }
-  const { resharding, members = [], image, waitingFor } = pendingUpdates ?? {};
+  const { resharding, members = [], image, waitingFor, notBefore } = pendingUpdates ?? {};
   if (resharding !== undefined) {
     const all = resharding.slots === undefined ? '' : ` of ${resharding.slots} slots`;
     lines.push(`${Math.floor(resharding.progressPercentage)} %${all} have moved`);
@@ -271,6 +271,12 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
     const window = waitingFor === 'MaintenanceWindow' && status.effective?.maintenanceWindow;
     const when = window ? ` (${window} UTC)` : '';
     lines.push(`this waits for ${WAITS[waitingFor] ?? waitingFor}${when}`);
+  }
+  if (notBefore !== undefined) {
+    const { name, namespace = 'default' } = metadata;
+    lines.push(
+      `it opens at ${notBefore}; to begin at once: kubectl holdfast apply-now -n ${namespace} ${name}`,
+    );
   }
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0) && conditions.length > 0) {
     lines.push('the operator has not seen the latest change of the object yet');

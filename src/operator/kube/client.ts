@@ -166,17 +166,12 @@ export class KubeClient {
     });
   }
 
-  /**
-   * Asks for the pod of that uid to be evicted; false when a disruption budget does not allow it now.
-   *
-   * @param isTrial asks only whether it is allowed
-   */
-  async evict(namespace: string, name: string, uid: string, isTrial = false): Promise<boolean> {
+  /** Asks for the pod of that uid to be evicted; false when a disruption budget does not allow it now. */
+  async evict(namespace: string, name: string, uid: string): Promise<boolean> {
     try {
       await this.request({
         method: 'POST',
         path: pathOf('Pod', namespace, name, 'eviction'),
-        ...(isTrial ? { query: { dryRun: 'All' } } : {}),
         body: {
           apiVersion: 'policy/v1',
           kind: 'Eviction',
