@@ -1,6 +1,7 @@
 /** An operator that has nothing to do writes nothing; one that is restarted restarts nobody. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { memoryCluster, Namespace } from './cluster.ts';
+import { farWindow } from './far-window.ts';
 import { eventually, kubectl, sleep } from './shell.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 
@@ -11,13 +12,6 @@ const KINDS =
   'serviceaccounts,configmaps,secrets,poddisruptionbudgets,networkpolicies,endpointslices,events';
 
 let namespace: Namespace;
-
-/** A window (UTC) that is days away: while it is open, clusters do follow a new operator to its image. */
-function farWindow(): string {
-  const inDays = new Date(Date.now() + 3 * 24 * 3600 * 1000);
-  const day = inDays.toUTCString().slice(0, 3).toLowerCase();
-  return `${day}:10:00-${day}:11:00`;
-}
 
 beforeAll(async () => {
   namespace = await Namespace.create('e2e-idle');

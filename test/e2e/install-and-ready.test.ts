@@ -42,6 +42,10 @@ test('three shards of a primary and a replica are ready, spread over three zones
   expect(spread).toMatchObject({ status: 'True', reason: 'Spread' });
 });
 
+test('no probe of a pod that starts has made a Warning', async () => {
+  expect(await namespace.kubectl('get', 'events', '--field-selector', 'reason=Unhealthy')).toBe('');
+});
+
 test('what is made has the documented names', async () => {
   const names = async (kind: string): Promise<string[]> =>
     (await namespace.list(kind, 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.name);

@@ -1,13 +1,17 @@
 /**
- * A change of the template, and volumes that cannot be expanded: one member at a time, the primary last after a
- * hand-over, nothing lost.
+ * A change of the template, volumes that cannot be expanded, and the commands restart and rebuild: one member at a
+ * time, the primary last after a hand-over, nothing lost.
  */
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { change } from './change.ts';
+import { Change, change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
+import { farWindow } from './far-window.ts';
+import { PROJECT_FOLDER } from './images.ts';
 import { type Load, underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { SYSTEM_NAMESPACE } from './setup.ts';
+import { eventually, kubectl, run } from './shell.ts';
 
 const FIXED_SIZE = 'holdfast-e2e-fixed-size';
 
@@ -42,11 +46,39 @@ afterAll(async () => {
   await kubectl(['delete', 'storageclass', FIXED_SIZE, '--ignore-not-found']);
 });
 
-test('more memory restarts every member once, the old primary last, without losing a write', async () => {
+function holdfast(...words: string[]): Promise<string> {
+  const program = join(PROJECT_FOLDER, 'src', 'cli', 'main.ts');
+  return run(process.execPath, [program, ...words, '-n', namespace.name]);
+}
+
+/** At the first look at which nothing is `Reconciling`, every member must be back. */
+async function reconciled(): Promise<void> {
+  const { shards } = await eventually('nothing is Reconciling', 240_000, async () => {
+    const { status } = await namespace.cluster('shop');
+    return status.conditions.some(({ type }) => type === 'Reconciling') ? undefined : status;
+  });
+  expect(shards).toMatchObject([{ state: 'available' }]);
+}
+
+async function countEvents(reason: string): Promise<number> {
+  const reasons = await namespace.eventReasons('MemoryCluster', 'shop');
+  return reasons.filter((one) => one === reason).length;
+}
+
+test('more memory waits for the window or apply-now, then restarts data members, losing no write', async () => {
   const before = await namespace.list('pods', 'holdfast.dev/cluster=shop');
   const resources = { limits: { memory: '640Mi' } };
+  const larger = await Change.begin(namespace, 'shop', {
+    resources,
+    maintenanceWindow: farWindow(),
+  });
+  await larger.seen();
   const verdicts = await underLoad(load, 'rollout', async () => {
-    const { effective } = await change(namespace, 'shop', { resources });
+    expect(await holdfast('status', 'shop')).toMatch(/it opens at .*T10:00:00/);
+    expect(await countEvents('RestartingMember')).toBe(0);
+    await holdfast('apply-now', 'shop', '--yes');
+    await reconciled();
+    const { effective } = await larger.inForce();
     expect(effective?.resources.limits.memory).toBe('640Mi');
     await namespace.settled('shop');
   });
@@ -61,7 +93,7 @@ test('more memory restarts every member once, the old primary last, without losi
 });
 
 test('volumes that cannot be expanded are replaced, each once, without losing a write', async () => {
-  const grow = () => change(namespace, 'shop', { storage: { size: '3Gi' } });
+  const grow = () => change(namespace, 'shop', { storage: { size: '3Gi' }, maintenanceWindow: '' });
   for (const { violations } of await underLoad(load, 'new volumes', grow)) {
     expect(violations.slice(0, 5)).toEqual([]);
   }
@@ -72,4 +104,73 @@ test('volumes that cannot be expanded are replaced, each once, without losing a 
     );
     return true;
   });
+});
+
+/** The operator is made again when it has begun. */
+async function restartAll(): Promise<void> {
+  const before = await countEvents('RestartingMember');
+  await namespace.kubectl('annotate', 'memorycluster', 'shop', 'holdfast.dev/restart=@1');
+  await eventually('the restart has begun', 60_000, async () =>
+    (await countEvents('RestartingMember')) > before ? true : undefined,
+  );
+  const operator = 'app.kubernetes.io/name=holdfast-operator';
+  await kubectl(['-n', SYSTEM_NAMESPACE, 'delete', 'pods', '-l', operator]);
+  await reconciled();
+  const { status } = await namespace.cluster('shop');
+  expect(status.commands.at(-1)).toMatchObject({ name: 'restart', result: 'Done' });
+}
+
+async function podUids(): Promise<ReadonlySet<string>> {
+  const pods = await namespace.list('pods', 'holdfast.dev/cluster=shop');
+  return new Set(pods.map(({ metadata }) => metadata.uid));
+}
+
+test('a restart of all and a rebuild of the primary wait for no window, and lose no write', async () => {
+  await change(namespace, 'shop', { maintenanceWindow: farWindow() });
+  const [pods, handOvers] = [await podUids(), await countEvents('PrimaryChanged')];
+  let rebuilt = '';
+  const verdicts = await underLoad(load, 'restart and rebuild', async () => {
+    await restartAll();
+    expect(pods.isDisjointFrom(await podUids())).toBe(true);
+    const restarts = await countEvents('RestartingMember');
+    rebuilt = (await namespace.cluster('shop')).status.shards[0].primary ?? '';
+    expect(await holdfast('rebuild', 'shop', rebuilt, '--yes')).toContain('is back');
+    expect(await countEvents('RestartingMember')).toBe(restarts + 1);
+  });
+  for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
+  expect(await countEvents('PrimaryChanged')).toBeGreaterThanOrEqual(handOvers + 2);
+  await eventually('only its new claim is left', 60_000, async () => {
+    const claims = await namespace.list('pvc', `holdfast.dev/member=${rebuilt}`);
+    expect(claims.map(({ metadata }) => metadata.name)).toEqual([`${rebuilt}-3`]);
+    return true;
+  });
+});
+
+function evict(member: string): Promise<string> {
+  const name = `${member}-0`;
+  const input = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
+  const path = `/api/v1/namespaces/${namespace.name}/pods/${name}/eviction`;
+  return kubectl(['create', '--raw', path, '-f', '-'], { input });
+}
+
+test('while a member is drained, neither an eviction nor a command takes a second one', async () => {
+  const node = await namespace.kubectl(
+    'get',
+    'pod/shop-0001-l01-0',
+    '-o',
+    'jsonpath={.spec.nodeName}',
+  );
+  await kubectl(['cordon', node]);
+  try {
+    await eventually('the log member is evicted', 60_000, () => evict('shop-0001-l01'));
+    await namespace.waitFor('memorycluster', 'shop', { type: 'MembersReachable', status: 'False' });
+    await expect(evict('shop-0001-002')).rejects.toThrow('disruption budget');
+    for (const verb of ['restart', 'rebuild']) {
+      await expect(holdfast(verb, 'shop', 'shop-0001-002', '--yes')).rejects.toThrow(
+        'cannot spare shop-0001-002 now; not healthy: shop-0001-l01',
+      );
+    }
+  } finally {
+    await kubectl(['uncordon', node]);
+  }
 });
