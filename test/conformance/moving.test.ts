@@ -1,6 +1,6 @@
 /** The program of docs/FROM-REDIS.md, as it stands there, between a real redis-server and a cluster of ours. */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LocalCluster } from '#operator/local/cluster.ts';
 import { defineClusters } from '#operator/local/definition.ts';
 import { parseManifests } from '#operator/local/manifest.ts';
+import { blockOf } from '../docs/excerpts.ts';
 import { type RedisServer, startReplicated } from './redis-server.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -47,8 +48,7 @@ afterAll(async () => {
 });
 
 async function runProgram(): Promise<string> {
-  const page = readFileSync(join(ROOT, 'docs/FROM-REDIS.md'), 'utf8');
-  const [, program = ''] = /^```js\n([^]*?)^```$/m.exec(page) ?? [];
+  const program = blockOf('docs/FROM-REDIS.md', 'dumpBuffer');
   writeFileSync(join(folder, 'copy.mjs'), program);
   writeFileSync(join(folder, 'ca.crt'), shop.ca ?? '');
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));

@@ -5,26 +5,18 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { choosePorts } from '#operator/local/ports.ts';
+import { blockOf, lineOf, withReal } from './excerpts.ts';
 import { PAGES, ROOT } from './pages.ts';
 
 const blocks = PAGES.flatMap(({ path, blocks }) => blocks.map((block) => ({ path, ...block })));
-
-/** Those of local mode, each with what it does. */
-const lines = blocks
-  .filter(({ language }) => language === 'console')
-  .flatMap(({ text }) => text.split('\n'))
-  .flatMap((line): [string, string][] => {
-    const [, verb] = /^(?:[A-Z_]+=\S+ )*bin\/holdfast (\w+)/.exec(line) ?? [];
-    return verb === undefined ? [] : [[verb, line]];
-  });
-const lineOf = new Map(lines);
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-docs-'));
 let cluster: ChildProcess;
@@ -42,21 +34,16 @@ async function run(program: string, args: readonly string[]): Promise<string> {
   return (await promisify(execFile)(program, args, { cwd: folder })).stdout;
 }
 
-/** Runs a line with other words in place of some that are examples. */
-function paste(verb: string, instead: Readonly<Record<string, string>>): Promise<string> {
-  let line = lineOf.get(verb) ?? '';
-  for (const [example, real] of Object.entries(instead)) {
-    expect(line).toContain(example);
-    line = line.replace(example, real);
-  }
-  return run('sh', ['-c', line]);
+function paste(line: string, instead: Readonly<Record<string, string>>): Promise<string> {
+  return run('sh', ['-c', withReal(line, instead)]);
 }
 
 beforeAll(async () => {
   for (const name of ['bin', 'examples', 'node_modules']) {
     symlinkSync(join(ROOT, name), join(folder, name));
   }
-  const line = `exec ${lineOf.get('local')}${await freePort(1)}`;
+  const local = lineOf('README.md', 'bin/holdfast local');
+  const line = `exec ${local}${await freePort(1)}`;
   cluster = spawn('sh', ['-c', line], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
   for await (const text of createInterface({ input: cluster.stdout ?? process.stdin })) {
     said += `${text}\n`;
@@ -70,11 +57,6 @@ afterAll(async () => {
   if (cluster.exitCode === null) await once(cluster, 'exit');
   rmSync(folder, { recursive: true, force: true });
 }, 180_000);
-
-test('each line of local mode is run here', () => {
-  const verbs = lines.map(([verb]) => verb).toSorted();
-  expect(verbs).toEqual(['backup', 'backups', 'export', 'local', 'restore']);
-});
 
 test('the line for redis-cli that local mode prints lets its reader in', async () => {
   const [line = ''] = /redis-cli .+/.exec(said) ?? [];
@@ -100,10 +82,9 @@ const INTERPRETERS: Readonly<Record<string, readonly string[]>> = {
   js: [process.execPath, '--input-type=module', '--eval'],
   python: [join(ROOT, 'node_modules/.python/bin/python'), '-c'],
 };
-const programs = blocks
-  .filter(({ language }) => language in INTERPRETERS)
-  // test/conformance/moving.test.ts runs its only one between two servers
-  .filter(({ path, text }) => path !== 'docs/FROM-REDIS.md' || !text.includes('dumpBuffer'));
+const programs = blocks.filter(
+  ({ path, language }) => path === 'docs/CONNECTING.md' && language in INTERPRETERS,
+);
 
 test.each(programs)('$path: $heading ($language)', async ({ language, text }) => {
   const [program, ...args] = INTERPRETERS[language];
@@ -112,16 +93,16 @@ test.each(programs)('$path: $heading ($language)', async ({ language, text }) =>
 
 test('a cluster is backed up, and another one begins with that, as BACKUP.md says', async () => {
   const place = { '/tmp/': `${folder}/` };
-  const made = await paste('backup', place);
+  const made = await paste(lineOf('docs/BACKUP.md', 'holdfast backup '), place);
   expect(made).toMatch(/ 2 keys /);
-  expect(await paste('backups', place)).toBe(made);
+  expect(await paste(lineOf('docs/BACKUP.md', 'holdfast backups '), place)).toBe(made);
   const [object] = made.split(' ');
-  const exported = await paste('export', {
+  const exported = await paste(lineOf('docs/BACKUP.md', 'holdfast export '), {
     's3://backups/production': join(folder, 'backups'),
     'shop/ID/monday.json': object,
   });
   expect(exported).toContain(object.replace('.json', '.rdb: '));
-  const restored = await paste('restore', {
+  const restored = await paste(lineOf('docs/BACKUP.md', 'holdfast restore '), {
     '/tmp/backups': join(folder, 'backups'),
     'quickstart/ID/2026-01-01-03-00-00.json': object,
     '/tmp/restored': join(folder, 'restored'),
@@ -129,3 +110,33 @@ test('a cluster is backed up, and another one begins with that, as BACKUP.md say
   });
   expect(restored).toContain('three-shards: ready after');
 }, 180_000);
+
+test('the tour and the simulator run as README begins', async () => {
+  const inCheckout = (line: string): Promise<string> =>
+    run('sh', ['-c', `cd "$0" && ${line}`, ROOT]);
+  const tour = lineOf('README.md', 'npm run quickstart');
+  expect(await inCheckout(`${tour} -- --once`)).toContain('still there');
+  const simulator = lineOf('README.md', 'npm run sim');
+  expect(await inCheckout(`${simulator} -- --seeds 2`)).toMatch(/^seeds +2\b/m);
+}, 180_000);
+
+test('the rule of OPERATING.md fires when more shards are wanted than there are', async () => {
+  const rules = parse(blockOf('docs/OPERATING.md', 'HoldfastWantsMoreShards')) as unknown;
+  const series = (name: string, values: string): object => ({
+    series: `holdfast_operator_memorycluster_${name}{memorycluster="shop"}`,
+    values,
+  });
+  const alertname = 'HoldfastWantsMoreShards';
+  const scenario = {
+    interval: '1m',
+    input_series: [series('shards', '2x180'), series('wanted_shards', '2x90 3x90')],
+    alert_rule_test: [
+      { alertname, eval_time: '90m', exp_alerts: [] },
+      { alertname, eval_time: '3h', exp_alerts: [{ exp_labels: { memorycluster: 'shop' } }] },
+    ],
+  };
+  const tests = { rule_files: ['rules.yaml'], tests: [scenario] };
+  writeFileSync(join(folder, 'rules.yaml'), JSON.stringify({ groups: [{ name: 'own', rules }] }));
+  writeFileSync(join(folder, 'tests.yaml'), JSON.stringify(tests));
+  expect(await run('promtool', ['test', 'rules', 'tests.yaml'])).toContain('SUCCESS');
+});

@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Namespace } from './cluster.ts';
 import { kubectl, run } from './shell.ts';
 
-/** A shell in an empty folder, whose kubectl works in one namespace. */
+/** A shell in an empty folder, whose kubectl works in one namespace. What npm installs globally stays in there. */
 export class Terminal {
   readonly folder: string;
   readonly #running: ChildProcess[] = [];
@@ -17,7 +17,7 @@ export class Terminal {
     this.folder = folder;
   }
 
-  static async open({ name }: Namespace): Promise<Terminal> {
+  static async open({ name }: Pick<Namespace, 'name'>): Promise<Terminal> {
     const folder = await mkdtemp(join(tmpdir(), 'holdfast-terminal-'));
     const terminal = new Terminal(folder);
     const settings = await kubectl(['config', 'view', '--raw', '--flatten']);
@@ -26,11 +26,16 @@ export class Terminal {
     return terminal;
   }
 
-  /** Runs lines to their end; what they printed. */
-  paste(lines: string): Promise<string> {
-    const environment = { KUBECONFIG: this.#kubeconfig };
+  /** Runs lines to their end, with `input` as what is typed meanwhile; what they printed. */
+  paste(lines: string, input = ''): Promise<string> {
+    const environment = {
+      KUBECONFIG: this.#kubeconfig,
+      npm_config_prefix: this.folder,
+      PATH: [join(this.folder, 'bin'), process.env['PATH']].join(delimiter),
+    };
     return run('bash', ['-euo', 'pipefail', '-c', `cd '${this.folder}'\n${lines}`], {
       environment,
+      input,
     });
   }
 

@@ -10,6 +10,7 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { choosePorts } from '#operator/local/ports.ts';
+import { lineOf, withReal } from '../docs/excerpts.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const MINUTES = 60_000;
@@ -87,15 +88,17 @@ test('as a tarball and from a Git repository, it runs a cluster from the folder 
   await run(project, 'npm', 'install', join(folder, packed.filename));
   const before = readdirSync(installed, { recursive: true });
   const [{ client: port }] = await choosePorts(['data', 'data', 'log'], 0);
-  const manifest = 'node_modules/holdfast/examples/quickstart.yaml';
-  const options = ['--once', '--base-port', String(port)];
-  const said = await run(project, 'npx', 'holdfast', 'local', manifest, ...options);
+  const paste = (line: string): Promise<string> => run(project, 'sh', '-c', line);
+  const local = lineOf('README.md', 'npx holdfast local');
+  const said = await paste(`${local} --once --base-port ${port}`);
   expect(said).toContain('quickstart: ready after');
   expect(said).toContain(`127.0.0.1:${port}`);
   expect(existsSync(join(project, '.data/quickstart'))).toBe(true);
   // the folder may be somebody else's
   expect(readdirSync(installed, { recursive: true })).toEqual(before);
 
-  await run(project, 'npm', 'install', `git+file://${repository}`);
-  expect(await run(project, 'npx', 'holdfast', 'quickstart', '--once')).toContain('still there');
+  const install = lineOf('README.md', 'npm install git+');
+  await paste(withReal(install, { '/path/to/holdfast': repository }));
+  const tour = lineOf('README.md', 'npx holdfast quickstart');
+  expect(await paste(`${tour} --once`)).toContain('still there');
 });

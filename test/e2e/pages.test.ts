@@ -1,0 +1,239 @@
+/**
+ * The blocks of README and docs about running a cluster, pasted one after the other as in the life of one: each test
+ * goes on where the last has ended. The chart is installed anew for it, and afterwards as the set-up had it.
+ */
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
+import { change } from './change.ts';
+import { driver } from './choose-driver.ts';
+import { acl, helm, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { holdfastImage, PROJECT_FOLDER } from './images.ts';
+import { Terminal } from './pasted.ts';
+import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
+import { eventually, kubectl } from './shell.ts';
+import { IS_FULL } from './size.ts';
+
+const [REPOSITORY, TAG] = holdfastImage().split(/:(?=[^:]+$)/);
+const MONITORING_KINDS = ['PodMonitor', 'ServiceMonitor', 'PrometheusRule'];
+
+let namespace: Namespace;
+let terminal: Terminal;
+/** In the namespace of the operator, beside the chart. */
+let administrator: Terminal;
+
+beforeAll(async () => {
+  namespace = await Namespace.create('e2e-pages');
+  terminal = await Terminal.open(namespace);
+  administrator = await Terminal.open({ name: SYSTEM_NAMESPACE });
+  symlinkSync(join(PROJECT_FOLDER, 'charts'), join(administrator.folder, 'charts'));
+  await administrator.paste(`helm get values ${RELEASE} --output yaml > set-up.yaml`);
+  await helm('uninstall', RELEASE, '--namespace', SYSTEM_NAMESPACE, '--wait');
+});
+
+afterAll(async () => {
+  await namespace.drop();
+  await administrator.paste(
+    `helm upgrade --install ${RELEASE} charts/holdfast --reset-values -f set-up.yaml --wait`,
+  );
+  await kubectl(['delete', 'crd', '-l', 'holdfast.dev/e2e']);
+  await Promise.all([terminal.close(), administrator.close()]);
+});
+
+function ask(cluster: string, command: string): Promise<string> {
+  return terminal.paste(`kubectl holdfast connect ${cluster} -- ${command}`);
+}
+
+async function memberIds(): Promise<ReadonlyMap<string, string | undefined>> {
+  const [{ members }] = (await namespace.cluster('shop')).status.shards;
+  return new Map(
+    members.filter(({ voter }) => voter).map(({ name, memberId }) => [name, memberId]),
+  );
+}
+
+/** After `action` these members vote with new disks, the others with those that they had, and the key is there. */
+async function expectReplaced(
+  names: readonly string[],
+  action: () => Promise<unknown>,
+): Promise<void> {
+  const before = await memberIds();
+  await action();
+  const replaced = async (): Promise<readonly string[]> =>
+    [...(await memberIds())].filter(([name, id]) => id !== before.get(name)).map(([name]) => name);
+  await expect.poll(replaced, { timeout: 180_000, interval: 500 }).toEqual(names);
+  const healthy = { type: 'QuorumHealthy', status: 'True', reason: 'AllVotersHealthy' };
+  await namespace.waitFor('memorycluster', 'shop', healthy);
+  await namespace.settled('shop');
+  expect(await ask('shop', 'get greeting')).toBe('hello\n');
+}
+
+test('README: the chart is installed, and makes a first cluster', async () => {
+  const image = { 'repository=holdfast': `repository=${REPOSITORY}`, 'tag=dev': `tag=${TAG}` };
+  const install = withReal(lineOf('README.md', 'helm install'), image);
+  expect(await administrator.paste(install)).toContain('STATUS: deployed');
+  expect(await terminal.paste(blockOf('README.md', 'kind: MemoryCluster'))).toMatch(/^OK$/m);
+  await namespace.settled('shop');
+});
+
+test('KUBECTL: the package is a plugin of kubectl, which tells how the cluster is', async () => {
+  await terminal.paste(`npm pack '${PROJECT_FOLDER}'`);
+  const install = blockOf('docs/KUBECTL.md', 'npm install --global');
+  expect(await terminal.paste(install)).toContain('shop is healthy');
+  const said = await terminal.paste(blockOf('docs/KUBECTL.md', 'holdfast status shop'));
+  expect(said).toMatch(/^shop is healthy\n└─ shard 0001 {2}available {2}slots 0-16383\n/);
+  expect(said).toMatch(/shop-0001-00\d {2}primary .* available .* of .*%\)/);
+  expect(said).toContain('Secret    shop-connection');
+});
+
+test('KUBECTL: a look into the data, also as a user', async () => {
+  const [look, asUser] = blockOf('docs/KUBECTL.md', 'holdfast connect').split(/\n(.*)/s);
+  expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
+  await namespace.apply(
+    secret('app-password', { password: 'app-password-0123456789' }),
+    user('app-user', 'on ~* &* +@all', ['app-password']),
+    acl('programs', ['app-user']),
+  );
+  await change(namespace, 'shop', { aclName: 'programs' });
+  await namespace.settled('shop');
+  expect(await terminal.paste(asUser)).toBe('hello\n');
+  expect(await ask('shop', 'acl whoami')).toBe('app-user\n');
+});
+
+test('BACKUP: into a volume', async () => {
+  expect(await ask('shop', 'set session ann ex 3600')).toBe('OK\n');
+  await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'PersistentVolumeClaim'));
+  const said = await terminal.paste(blockOf('docs/BACKUP.md', 'kubectl wait snapshot'));
+  expect(said).toMatch(/^before-the-sale +shop /m);
+  const { status } = await namespace.get('snapshot', 'before-the-sale');
+  expect(status?.['manifest']).toMatch(/^shop\/.+\/before-the-sale-\w+\.json$/);
+});
+
+test.runIf(IS_FULL)(
+  'BACKUP: clusters from it, whose keys expire at their time or later',
+  async () => {
+    const expiryIn = async (cluster: string): Promise<number> => {
+      await namespace.ready(cluster);
+      expect(await ask(cluster, 'get greeting')).toBe('hello\n');
+      return Number(await ask(cluster, 'pexpiretime session'));
+    };
+    const givenMs = await expiryIn('shop');
+    await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'shop-again'));
+    expect(await expiryIn('shop-again')).toBe(givenMs);
+    await namespace.kubectl('delete', 'memorycluster', 'shop-again');
+    const { spec } = parse(blockOf('docs/BACKUP.md', 'expiry: shift')) as { spec: object };
+    await namespace.apply(memoryCluster('shifted', spec));
+    expect(await expiryIn('shifted')).toBeGreaterThan(givenMs);
+    await namespace.kubectl('delete', 'memorycluster', 'shifted');
+  },
+);
+
+test('OPERATING: a member gets a new volume by hand', async () => {
+  const line = blockOf('docs/OPERATING.md', 'delete pod shop-0001-002-0$');
+  await expectReplaced(['shop-0001-002'], () => terminal.paste(line));
+});
+
+test('OPERATING: a shard that lost its majority goes on with who is left', async () => {
+  const lose = blockOf('docs/OPERATING.md', 'shop-0001-002-0 --force');
+  const read = blockOf('docs/OPERATING.md', 'QuorumHealthy');
+  const order = blockOf('docs/OPERATING.md', 'unsafe-recover');
+  await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
+    // at once, or the first is replaced before the second is lost
+    await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
+    const entry = await eventually('the message has the order', 120_000, async () => {
+      const message = await terminal.paste(read);
+      return /unsafe-recover=0001\/shop-0001-001:(\d+)@1/.exec(message)?.[1];
+    });
+    await terminal.paste(withReal(order, { 1234: entry }));
+  });
+  const { commands } = (await namespace.cluster('shop')).status;
+  expect(commands).toContainEqual(
+    expect.objectContaining({ name: 'unsafe-recover', result: 'Done' }),
+  );
+});
+
+test.runIf(IS_FULL)(
+  'OPERATING: with the key for disks, what is written cannot be read there',
+  async () => {
+    const isReadable = async (value: string): Promise<boolean> => {
+      expect(await ask('shop', `set card ${value}`)).toBe('OK\n');
+      const [{ primary }] = (await namespace.cluster('shop')).status.shards;
+      const search = `grep -rls ${value} /data | wc -l`;
+      return Number(await namespace.kubectl('exec', `${primary}-0`, '--', 'sh', '-c', search)) > 0;
+    };
+    expect(await isReadable('written-before')).toBe(true);
+    await terminal.paste(blockOf('docs/OPERATING.md', 'openssl rand'));
+    await change(namespace, 'shop', { storage: { encryption: { secretName: 'disk-key' } } });
+    expect(await isReadable('written-after')).toBe(false);
+  },
+);
+
+test.runIf(IS_FULL)('CONNECTING: a plain cluster takes any keys in one command', async () => {
+  const other = await Namespace.create('e2e-pages-plain');
+  onTestFinished(() => other.drop());
+  const manifest = blockOf('docs/CONNECTING.md', 'clusterMode: false');
+  await terminal.paste(`kubectl apply -n ${other.name} -f -`, manifest);
+  await other.ready('shop');
+  expect(await ask(`shop -n ${other.name}`, 'mset a 1 b 2')).toBe('OK\n');
+});
+
+/** Where no Prometheus operator is installed, the API server learns this kind of it, with any fields. */
+async function defineMonitoringKind(kind: string): Promise<void> {
+  const group = 'monitoring.coreos.com';
+  const plural = `${kind.toLowerCase()}s`;
+  const name = `${plural}.${group}`;
+  if ((await kubectl(['get', 'crd', name, '--ignore-not-found'])) !== '') return;
+  const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }];
+  await namespace.apply({
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name, labels: { 'holdfast.dev/e2e': '' } },
+    spec: { group, scope: 'Namespaced', names: { kind, plural }, versions },
+  });
+  await eventually(`${name} is served`, 60_000, () => kubectl(['get', name]));
+}
+
+test('MONITORING: the chart brings rules, dashboards, and monitors that find what to scrape', async () => {
+  for (const kind of MONITORING_KINDS) await defineMonitoringKind(kind);
+  await administrator.paste('cat > monitoring.yaml', blockOf('docs/MONITORING.md', 'podMonitor'));
+  await administrator.paste(blockOf('docs/MONITORING.md', 'helm upgrade'));
+  const get = (what: string): Promise<string> => administrator.paste(`kubectl get ${what}`);
+  const selectorOf = async (kind: string): Promise<string> => {
+    const labels = await get(`${kind} -o 'jsonpath={.items[0].spec.selector.matchLabels}'`);
+    return Object.entries(JSON.parse(labels) as object)
+      .map((pair) => pair.join('='))
+      .join();
+  };
+  const members = `${await selectorOf('podmonitors')},holdfast.dev/cluster=shop`;
+  expect(await namespace.list('pod', members)).toHaveLength(3);
+  expect(await get(`services -l ${await selectorOf('servicemonitors')}`)).toContain('-metrics');
+  expect(await get('prometheusrules -o yaml')).toContain('alert: HoldfastOperatorDown');
+  const dashboards = await get('configmaps -l grafana_dashboard=1 -o name');
+  expect(dashboards.trim().split('\n')).toHaveLength(3);
+});
+
+test.runIf(IS_FULL)(
+  'UPGRADING: one command, and the cluster follows to the new image',
+  async () => {
+    const next = `${holdfastImage()}-next`;
+    const folder = join(administrator.folder, 'next');
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'Dockerfile'), `FROM ${holdfastImage()}\n`);
+    await driver().buildAndLoadImage(next, folder);
+    const upgrade = blockOf('docs/UPGRADING.md', 'helm upgrade');
+    await administrator.paste(withReal(upgrade, { '0.2.0': `${TAG}-next` }));
+    const images = 'jsonpath={.items[*].spec.containers[0].image}';
+    const patience = { timeout: 240_000, interval: 1000 };
+    const operators = `kubectl get pods -l app.kubernetes.io/name=holdfast-operator -o '${images}'`;
+    await expect.poll(() => administrator.paste(operators), patience).toBe(`${next} ${next}`);
+    await terminal.paste('kubectl holdfast apply-now shop --yes');
+    const members = `kubectl get pods -l holdfast.dev/cluster=shop,holdfast.dev/member -o '${images}'`;
+    await expect.poll(() => terminal.paste(members), patience).toBe(`${next} ${next} ${next}`);
+    await namespace.settled('shop');
+    expect(await ask('shop', 'get greeting')).toBe('hello\n');
+    // what was set before stays
+    expect(await administrator.paste('kubectl get podmonitors')).toContain('-members');
+  },
+);
