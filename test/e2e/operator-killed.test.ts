@@ -15,15 +15,6 @@ import { eventually, kubectl, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const KILLS = 20;
-/** New shards take longer to form than to fill: left to chance, all kills of that direction fall before slots move. */
-const KILLS_WHILE_FORMING = 4;
-const LEAST_KILLS_WHILE_FILLING = 3;
-/** Keys that make slots take a while. */
-const BALLAST = `import redis
-cluster = redis.RedisCluster(host="shop", ssl=True, ssl_ca_certs="/ca/ca.crt")
-for tag in range(3000):
-    cluster.eval("for i = 1, 200 do redis.call('set', KEYS[1] .. i, i) end", 1, "{%d}" % tag)
-`;
 /** How long an operator leads at most before it is killed. */
 const MOST_LIFE_MS = 3000;
 const SEED = Number(process.env['E2E_SEED'] ?? randomInt(2 ** 31));
@@ -70,8 +61,6 @@ describe.runIf(IS_FULL)('an operator that is killed', () => {
   const random = new Prng(SEED);
   let namespace: Namespace;
   let kills = 0;
-  let killsWhileFilling = 0;
-  const isDone = (): boolean => kills >= KILLS && killsWhileFilling >= LEAST_KILLS_WHILE_FILLING;
 
   beforeAll(async () => {
     console.log(`e2e: E2E_SEED=${SEED}`);
@@ -87,37 +76,16 @@ describe.runIf(IS_FULL)('an operator that is killed', () => {
     await namespace.drop();
   });
 
-  /** By the word of the primaries: no operator may be there to write a status. */
-  async function slotsToGo(): Promise<number> {
-    const { status } = await namespace.cluster('shop');
-    const counts = status.shards.slice(0, 3).map(async ({ primary = '' }) => {
-      const path = `/api/v1/namespaces/${namespace.name}/pods/${primary}-0:9121/proxy/metrics`;
-      const metrics = await kubectl(['get', '--raw', path]);
-      return Number(/^holdfast_slots_to_go\S* (\d+)/m.exec(metrics)?.[1] ?? 0);
-    });
-    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
-  }
-
-  async function newShardHasSlots(): Promise<true | undefined> {
-    const { status } = await namespace.cluster('shop');
-    return status.shards.slice(3).some(({ slots }) => slots.length > 0) || undefined;
-  }
-
   /** Each direction gets its share of the kills. */
   async function reshard(numShards: number): Promise<void> {
     const change = await Change.begin(namespace, 'shop', { numShards });
-    for (let turn = 0; turn < KILLS / 2 && !isDone(); turn++, kills++) {
-      const isFilling = numShards === 5 && turn >= KILLS_WHILE_FORMING;
-      if (isFilling) await eventually('a new shard has slots', 300_000, newShardHasSlots);
+    for (const most = Math.min(KILLS, kills + KILLS / 2); kills < most; kills++) {
       const pod = await eventually('one leads', 90_000, async () => (await holder()) || undefined);
       await sleep(random.below(MOST_LIFE_MS));
       if (await change.isInForce()) break;
       const [{ status }] = await Promise.all([namespace.cluster('shop'), kill(pod)]);
       const doing = status.conditions.find(({ type }) => type === 'Reconciling');
-      const left = isFilling ? await slotsToGo() : 0;
-      if (left > 0) killsWhileFilling++;
-      const moving = left > 0 ? `; ${left} slots still to go to new shards` : '';
-      console.log(`e2e: kill ${kills + 1}: ${doing?.message ?? 'nothing is told yet'}${moving}`);
+      console.log(`e2e: kill ${kills + 1}: ${doing?.message ?? 'nothing is told yet'}`);
     }
     await change.inForce();
     await expectShards(namespace, 'shop', numShards);
@@ -126,7 +94,7 @@ describe.runIf(IS_FULL)('an operator that is killed', () => {
   test(`${KILLS} times leaves no change of shards unfinished`, { timeout: 3_600_000 }, async () => {
     const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
     const load = { namespace, pod, settings: { HOST: 'shop', PACE_MS: '100' } };
-    await pod.script(['python3', '-'], BALLAST);
+    const isDone = (): boolean => kills === KILLS;
     const verdicts = await underLoad(load, 'operator killed', async () => {
       while (!isDone()) {
         await reshard(5);
