@@ -196,7 +196,7 @@ function slowDisks({ object, figures }: Seen): readonly Finding[] {
     const relief =
       slow.some(({ name }) => figures.get(name)?.role === 'primary') &&
       members.some(({ role }) => role === 'replica')
-        ? `Clients wait for the primary: have it hand over (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
+        ? `Under much load clients wait for the primary: have it hand over (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
         : '';
     const remedy =
       slow.length * 2 < members.length
