@@ -34,7 +34,7 @@ function blockFaults(block: CodeBlock, page: string): readonly string[] {
       return yamlFaults(block.text, page);
     case 'js':
     case 'python':
-      // local.test.ts runs them all
+      // they are run: see all-run.test.ts
       return [];
     default:
       return ['nobody knows its language'];

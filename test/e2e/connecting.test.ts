@@ -3,26 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type CodeBlock, codeBlocks } from '../docs/pages.ts';
+import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
 import { Namespace } from './cluster.ts';
-import { PROJECT_FOLDER } from './images.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, run } from './shell.ts';
 
 const OTHER_NAMESPACE = 'e2e-connect-web';
-
-const blocksOf = (path: string): readonly CodeBlock[] =>
-  codeBlocks(readFileSync(join(PROJECT_FOLDER, path), 'utf8'));
-const guide = blocksOf('docs/CONNECTING.md');
-
-/** The blocks under a heading of the guide. */
-function under(heading: string, language: string): readonly string[] {
-  const found = guide.filter((block) => block.heading === heading && block.language === language);
-  expect(found).not.toEqual([]);
-  return found.map(({ text }) => text);
-}
 
 let namespace: Namespace;
 let other: Namespace;
@@ -53,9 +41,9 @@ function runProgram(language: string, text: string): Promise<string> {
 }
 
 test('README: a first cluster, and a first key in it', async () => {
-  const [first] = blocksOf('README.md').filter(({ language }) => language === 'sh');
+  const first = blockOf('README.md', 'kind: MemoryCluster');
   try {
-    expect(await terminal.paste(first.text)).toMatch(/^OK$/m);
+    expect(await terminal.paste(first)).toMatch(/^OK$/m);
   } finally {
     // What follows tells about other things, also where this failed.
     pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
@@ -66,6 +54,11 @@ test('the notes of the chart: the same', async () => {
   const notes = await run('helm', ['get', 'notes', RELEASE, '--namespace', SYSTEM_NAMESPACE]);
   const [, lines = ''] = /first key in it:\n\n((?: {2}.*\n)+)/.exec(notes) ?? [];
   expect(await terminal.paste(lines.replaceAll(/^ {2}/gm, ''))).toMatch(/^OK$/m);
+});
+
+test('redis-cli in a member answers what is typed', async () => {
+  const look = blockOf('docs/CONNECTING.md', 'kubectl exec');
+  expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
 });
 
 test('a program that knows no clusters finds in the connection Secret where all of its writes are taken', async () => {
@@ -87,8 +80,13 @@ print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
 });
 
 test('from a pod: the program of the guide', async () => {
-  const [program] = under('From a pod', 'python');
+  const program = blockOf('docs/CONNECTING.md', 'host="shop-primary"');
   expect(await runProgram('python', program)).toBe('1\n');
+});
+
+test('through Sentinel: the program of the guide', async () => {
+  const program = blockOf('docs/CONNECTING.md', 'import Sentinel');
+  expect(await runProgram('python', program)).toBe('2\n');
 });
 
 test('members are known by the short names that work inside of their namespace', async () => {
@@ -102,17 +100,31 @@ for at in (1, 2):
   expect(said).toBe('True\nTrue\n');
 });
 
-test('from your machine: kubectl port-forward, and a certificate that is good for localhost', async () => {
-  const [lines] = under('From your machine', 'sh');
-  const [getCa, forward] = lines.trim().split('\n');
-  await terminal.paste(getCa);
+/** Leaves a line running that forwards a port, and asks at this end of it. */
+async function askThrough(forward: string, command: string, argument: string): Promise<unknown> {
   // Any free port: somebody may have a Redis on this machine.
-  const said = await terminal.leaveRunning(forward.replace(/ (\d+)$/, ' :$1'));
+  const said = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
   const port = Number(/:(\d+) ->/.exec(said)?.[1]);
   const ca = readFileSync(join(terminal.folder, 'ca.crt'));
   const client = new Redis({ host: 'localhost', port, tls: { ca } });
-  expect(await client.get('greeting')).toBe('hello');
-  await client.quit();
+  try {
+    return await client.call(command, argument);
+  } finally {
+    client.disconnect();
+  }
+}
+
+test('from your machine: kubectl port-forward, and a certificate that is good for localhost', async () => {
+  await terminal.paste(lineOf('docs/CONNECTING.md', '> ca.crt'));
+  const forward = lineOf('docs/CONNECTING.md', 'port-forward svc/');
+  expect(await askThrough(forward, 'GET', 'greeting')).toBe('hello');
+});
+
+test('from your machine: a port for each data member', async () => {
+  const first = lineOf('docs/CONNECTING.md', '7001:6379');
+  expect(await askThrough(first, 'CLUSTER', 'NODES')).toMatch(/shop-0001-001.* myself/);
+  const second = lineOf('docs/CONNECTING.md', '7002:6379');
+  expect(await askThrough(second, 'CLUSTER', 'NODES')).toMatch(/shop-0001-002.* myself/);
 });
 
 test('from your machine: each client of the guide, with and without the cluster protocol', async () => {
@@ -123,15 +135,17 @@ test('from your machine: each client of the guide, with and without the cluster 
   await eventually('ports are forwarded', 30_000, async () =>
     forwarding.lines.includes('forwarding') ? true : undefined,
   );
-  const [, redisCli] = under('From your machine', 'sh');
+  const redisCli = blockOf('docs/CONNECTING.md', 'set greeting');
   expect(await runProgram('sh', redisCli)).toBe('OK\n');
-  const programs = guide.filter(
-    ({ heading, language }) =>
-      ['From your machine', 'With a cluster client, or several shards'].includes(heading) &&
-      language !== 'sh',
-  );
-  expect(programs).toHaveLength(6);
-  for (const { language, text } of programs) {
+  const programs = [
+    ['python', blockOf('docs/CONNECTING.md', 'Redis(host="localhost"')],
+    ['js', blockOf('docs/CONNECTING.md', 'new Redis(')],
+    ['js', blockOf('docs/CONNECTING.md', 'createClient')],
+    ['python', blockOf('docs/CONNECTING.md', 'address_remap')],
+    ['js', blockOf('docs/CONNECTING.md', 'natMap')],
+    ['js', blockOf('docs/CONNECTING.md', 'nodeAddressMap')],
+  ];
+  for (const [language, text] of programs) {
     expect([text, await runProgram(language, text)]).toEqual([
       text,
       expect.stringMatching(/^(hello|b'hello')\n$/),
@@ -141,9 +155,9 @@ test('from your machine: each client of the guide, with and without the cluster 
 });
 
 test('from another namespace: no answer, and status says why; then admitted as the guide says', async () => {
-  const [admit, copyCa] = under('From another namespace', 'sh').map((lines) =>
-    lines.replaceAll(/\bweb\b/g, OTHER_NAMESPACE),
-  );
+  const web = { web: OTHER_NAMESPACE };
+  const admit = withReal(blockOf('docs/CONNECTING.md', 'namespaceSelector'), web);
+  const copyCa = withReal(blockOf('docs/CONNECTING.md', 'create configmap'), web);
   await terminal.paste(copyCa);
   const stranger = await ClientPod.start(other, { caConfigMap: 'shop-ca' });
   const ask = (): Promise<string> =>
@@ -172,7 +186,7 @@ test('by a name of your own: it is in the certificate, without a restart', async
   const pods = async (): Promise<readonly string[]> =>
     (await namespace.list('pod', 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.uid);
   const before = await pods();
-  await terminal.paste(under('By a name of your own', 'sh')[0]);
+  await terminal.paste(blockOf('docs/CONNECTING.md', 'extraNames'));
   const said = await eventually('the certificate has the name', 120_000, async () => {
     const certificate = await runProgram(
       'python',
