@@ -9,7 +9,7 @@ import { afterAll, beforeAll } from 'vitest';
 /** Who is scraped, and as which of the chart's monitors would have it. */
 export interface Target {
   readonly monitor: 'PodMonitor' | 'ServiceMonitor';
-  /** host:port */
+  /** host:port, and the path where that is not /metrics */
   readonly addresses: readonly string[];
 }
 
@@ -122,7 +122,11 @@ function configOf(targets: readonly Target[], ruleFiles: readonly string[]): obj
     scrape_configs: targets.map(({ monitor, addresses }) => ({
       job_name: JOBS[monitor],
       honor_labels: honorsLabels(monitor),
-      static_configs: [{ targets: addresses, labels: ADDED }],
+      static_configs: addresses.map((address) => {
+        const { host, pathname } = new URL(`http://${address}`);
+        const path = pathname === '/' ? {} : { __metrics_path__: pathname, instance: address };
+        return { targets: [host], labels: { ...ADDED, ...path } };
+      }),
     })),
   };
 }

@@ -1,0 +1,84 @@
+/**
+ * The rules of the chart in a real Prometheus, which scrapes members and operator by way of the API server: a zone that
+ * is lost fires what it should and nothing else, and all ends when it is back.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import { RELEASE_NAMESPACE } from '../../src/alerts/operator.ts';
+import { ALERTS, ruleGroups } from '../../src/alerts/render.ts';
+import { Prometheus } from '../metrics/prometheus.ts';
+import { memoryCluster, Namespace } from './cluster.ts';
+import { Terminal } from './pasted.ts';
+import { withoutPower } from './power-cut.ts';
+import { SYSTEM_NAMESPACE } from './setup.ts';
+import { kubectl } from './shell.ts';
+import { IS_FULL } from './size.ts';
+
+/** In place of minutes; enough for the other replica of the operator to take over. */
+const FOR = '45s';
+const PATIENCE = { timeout: 180_000, interval: 1000 };
+
+async function watch(namespace: Namespace): Promise<Prometheus> {
+  const terminal = await Terminal.open(namespace);
+  onTestFinished(() => terminal.close());
+  const said = await terminal.leaveRunning(
+    `kubectl proxy --port 0 --accept-paths '/proxy/metrics$'`,
+  );
+  const proxy = said.split(' ').at(-1);
+  const addressesOf = async (where: string, name: string, port: number): Promise<string[]> => {
+    const chosen = ['-n', where, '-l', `app.kubernetes.io/name=${name}`];
+    const pods = await kubectl([
+      'get',
+      'pods',
+      ...chosen,
+      '-o',
+      'jsonpath={.items[*].metadata.name}',
+    ]);
+    return pods
+      .split(' ')
+      .map((pod) => `${proxy}/api/v1/namespaces/${where}/pods/${pod}:${port}/proxy/metrics`);
+  };
+  const members = await addressesOf(namespace.name, 'holdfast', 9121);
+  const operators = await addressesOf(SYSTEM_NAMESPACE, 'holdfast-operator', 8080);
+  const rules = JSON.stringify(ruleGroups(ALERTS.map((alert) => ({ ...alert, for: FOR }))));
+  const prometheus = new Prometheus();
+  onTestFinished(() => prometheus.stop());
+  await prometheus.start(
+    [
+      { monitor: 'PodMonitor', addresses: members },
+      { monitor: 'ServiceMonitor', addresses: operators },
+    ],
+    // what this Prometheus calls the namespace of every target
+    [rules.replaceAll(RELEASE_NAMESPACE, 'of-the-pod')],
+  );
+  return prometheus;
+}
+
+test.runIf(IS_FULL)(
+  'the zone of a primary is lost: the majority is at risk, until it is back',
+  async () => {
+    const namespace = await Namespace.create('e2e-alerts');
+    onTestFinished(() => namespace.drop());
+    await namespace.apply(memoryCluster('shop', { numReplicasPerShard: 1 }));
+    await namespace.ready('shop');
+    await namespace.settled('shop');
+    const prometheus = await watch(namespace);
+    const namesIn = async (expression: string): Promise<readonly string[]> =>
+      (await prometheus.query(expression)).map(({ metric }) => metric['alertname']);
+    await prometheus.eventually('holdfast_voters_in_touch == 3', 1);
+    await prometheus.eventually('holdfast_operator_is_leader == 1', 1);
+
+    const [{ primary }] = (await namespace.cluster('shop')).status.shards;
+    const { spec } = await namespace.get('pod', `${primary}-0`);
+    const fired = (): Promise<readonly string[]> =>
+      namesIn('last_over_time(ALERTS{alertstate="firing"}[1h])');
+    await withoutPower(String(spec?.['nodeName']), async () => {
+      await expect.poll(fired, PATIENCE).toContain('HoldfastMajorityAtRisk');
+      // nor is any other on its way
+      await expect.poll(() => namesIn('ALERTS'), PATIENCE).toEqual(['HoldfastMajorityAtRisk']);
+    });
+    await namespace.settled('shop');
+    await prometheus.eventually('holdfast_voters_in_touch == 3', 1);
+    await prometheus.eventually('ALERTS', 0);
+    expect(await fired()).toEqual(['HoldfastMajorityAtRisk']);
+  },
+);
