@@ -37,11 +37,16 @@ function none(names: readonly string[], note: string): CloudWatchRow {
 }
 
 export const CLOUDWATCH: readonly CloudWatchRow[] = [
-  { names: ['BytesUsedForMemoryDB'], expression: 'holdfast_memory_used_bytes' },
   {
     names: ['DatabaseMemoryUsagePercentage'],
     expression: 'holdfast_database_memory_usage_percentage',
   },
+  {
+    names: ['PrimaryLinkHealthStatus'],
+    expression: 'holdfast_peer_link_up and on (instance) holdfast_role{role="primary"} == 1',
+    note: "1 for each `peer` that a primary reaches. MemoryDB's is about a copy from a Redis elsewhere, which Holdfast does not take.",
+  },
+  { names: ['BytesUsedForMemoryDB'], expression: 'holdfast_memory_used_bytes' },
   {
     names: ['DatabaseCapacityUsagePercentage'],
     expression: 'holdfast_database_memory_usage_percentage',
@@ -67,10 +72,6 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
     expression: '100 * rate(holdfast_command_thread_cpu_seconds_total[1m])',
   },
   { names: ['IsPrimary'], expression: 'holdfast_role{role="primary"}' },
-  none(
-    ['PrimaryLinkHealthStatus'],
-    'Tells how a copy from a Redis elsewhere goes; Holdfast takes no such copies while it runs.',
-  ),
   {
     names: ['ReplicationLag'],
     expression: 'holdfast_replication_lag_seconds',
