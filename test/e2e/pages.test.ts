@@ -1,6 +1,7 @@
 /**
  * The blocks of README and docs about running a cluster, pasted one after the other as in the life of one: each test
  * goes on where the last has ended. The chart is installed anew for it, and afterwards as the set-up had it.
+ * Only with E2E_FULL=1.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +15,6 @@ import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl } from './shell.ts';
-import { IS_FULL } from './size.ts';
 
 const [REPOSITORY, TAG] = holdfastImage().split(/:(?=[^:]+$)/);
 const MONITORING_KINDS = ['PodMonitor', 'ServiceMonitor', 'PrometheusRule'];
@@ -110,24 +110,21 @@ test('BACKUP: into a volume', async () => {
   expect(status?.['manifest']).toMatch(/^shop\/.+\/before-the-sale-\w+\.json$/);
 });
 
-test.runIf(IS_FULL)(
-  'BACKUP: clusters from it, whose keys expire at their time or later',
-  async () => {
-    const expiryIn = async (cluster: string): Promise<number> => {
-      await namespace.ready(cluster);
-      expect(await ask(cluster, 'get greeting')).toBe('hello\n');
-      return Number(await ask(cluster, 'pexpiretime session'));
-    };
-    const givenMs = await expiryIn('shop');
-    await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'shop-again'));
-    expect(await expiryIn('shop-again')).toBe(givenMs);
-    await namespace.kubectl('delete', 'memorycluster', 'shop-again');
-    const { spec } = parse(blockOf('docs/BACKUP.md', 'expiry: shift')) as { spec: object };
-    await namespace.apply(memoryCluster('shifted', spec));
-    expect(await expiryIn('shifted')).toBeGreaterThan(givenMs);
-    await namespace.kubectl('delete', 'memorycluster', 'shifted');
-  },
-);
+test('BACKUP: clusters from it, whose keys expire at their time or later', async () => {
+  const expiryIn = async (cluster: string): Promise<number> => {
+    await namespace.ready(cluster);
+    expect(await ask(cluster, 'get greeting')).toBe('hello\n');
+    return Number(await ask(cluster, 'pexpiretime session'));
+  };
+  const givenMs = await expiryIn('shop');
+  await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'shop-again'));
+  expect(await expiryIn('shop-again')).toBe(givenMs);
+  await namespace.kubectl('delete', 'memorycluster', 'shop-again');
+  const { spec } = parse(blockOf('docs/BACKUP.md', 'expiry: shift')) as { spec: object };
+  await namespace.apply(memoryCluster('shifted', spec));
+  expect(await expiryIn('shifted')).toBeGreaterThan(givenMs);
+  await namespace.kubectl('delete', 'memorycluster', 'shifted');
+});
 
 test('OPERATING: a member gets a new volume by hand', async () => {
   const line = blockOf('docs/OPERATING.md', 'delete pod shop-0001-002-0$');
@@ -153,23 +150,20 @@ test('OPERATING: a shard that lost its majority goes on with who is left', async
   );
 });
 
-test.runIf(IS_FULL)(
-  'OPERATING: with the key for disks, what is written cannot be read there',
-  async () => {
-    const isReadable = async (value: string): Promise<boolean> => {
-      expect(await ask('shop', `set card ${value}`)).toBe('OK\n');
-      const [{ primary }] = (await namespace.cluster('shop')).status.shards;
-      const search = `grep -rls ${value} /data | wc -l`;
-      return Number(await namespace.kubectl('exec', `${primary}-0`, '--', 'sh', '-c', search)) > 0;
-    };
-    expect(await isReadable('written-before')).toBe(true);
-    await terminal.paste(blockOf('docs/OPERATING.md', 'openssl rand'));
-    await change(namespace, 'shop', { storage: { encryption: { secretName: 'disk-key' } } });
-    expect(await isReadable('written-after')).toBe(false);
-  },
-);
+test('OPERATING: with the key for disks, what is written cannot be read there', async () => {
+  const isReadable = async (value: string): Promise<boolean> => {
+    expect(await ask('shop', `set card ${value}`)).toBe('OK\n');
+    const [{ primary }] = (await namespace.cluster('shop')).status.shards;
+    const search = `grep -rls ${value} /data | wc -l`;
+    return Number(await namespace.kubectl('exec', `${primary}-0`, '--', 'sh', '-c', search)) > 0;
+  };
+  expect(await isReadable('written-before')).toBe(true);
+  await terminal.paste(blockOf('docs/OPERATING.md', 'openssl rand'));
+  await change(namespace, 'shop', { storage: { encryption: { secretName: 'disk-key' } } });
+  expect(await isReadable('written-after')).toBe(false);
+});
 
-test.runIf(IS_FULL)('CONNECTING: a plain cluster takes any keys in one command', async () => {
+test('CONNECTING: a plain cluster takes any keys in one command', async () => {
   const other = await Namespace.create('e2e-pages-plain');
   onTestFinished(() => other.drop());
   const manifest = blockOf('docs/CONNECTING.md', 'clusterMode: false');
@@ -214,26 +208,23 @@ test('MONITORING: the chart brings rules, dashboards, and monitors that find wha
   expect(dashboards.trim().split('\n')).toHaveLength(3);
 });
 
-test.runIf(IS_FULL)(
-  'UPGRADING: one command, and the cluster follows to the new image',
-  async () => {
-    const next = `${holdfastImage()}-next`;
-    const folder = join(administrator.folder, 'next');
-    mkdirSync(folder);
-    writeFileSync(join(folder, 'Dockerfile'), `FROM ${holdfastImage()}\n`);
-    await driver().buildAndLoadImage(next, folder);
-    const upgrade = blockOf('docs/UPGRADING.md', 'helm upgrade');
-    await administrator.paste(withReal(upgrade, { '0.2.0': `${TAG}-next` }));
-    const images = 'jsonpath={.items[*].spec.containers[0].image}';
-    const patience = { timeout: 240_000, interval: 1000 };
-    const operators = `kubectl get pods -l app.kubernetes.io/name=holdfast-operator -o '${images}'`;
-    await expect.poll(() => administrator.paste(operators), patience).toBe(`${next} ${next}`);
-    await terminal.paste('kubectl holdfast apply-now shop --yes');
-    const members = `kubectl get pods -l holdfast.dev/cluster=shop,holdfast.dev/member -o '${images}'`;
-    await expect.poll(() => terminal.paste(members), patience).toBe(`${next} ${next} ${next}`);
-    await namespace.settled('shop');
-    expect(await ask('shop', 'get greeting')).toBe('hello\n');
-    // what was set before stays
-    expect(await administrator.paste('kubectl get podmonitors')).toContain('-members');
-  },
-);
+test('UPGRADING: one command, and the cluster follows to the new image', async () => {
+  const next = `${holdfastImage()}-next`;
+  const folder = join(administrator.folder, 'next');
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'Dockerfile'), `FROM ${holdfastImage()}\n`);
+  await driver().buildAndLoadImage(next, folder);
+  const upgrade = blockOf('docs/UPGRADING.md', 'helm upgrade');
+  await administrator.paste(withReal(upgrade, { '0.2.0': `${TAG}-next` }));
+  const images = 'jsonpath={.items[*].spec.containers[0].image}';
+  const patience = { timeout: 240_000, interval: 1000 };
+  const operators = `kubectl get pods -l app.kubernetes.io/name=holdfast-operator -o '${images}'`;
+  await expect.poll(() => administrator.paste(operators), patience).toBe(`${next} ${next}`);
+  await terminal.paste('kubectl holdfast apply-now shop --yes');
+  const members = `kubectl get pods -l holdfast.dev/cluster=shop,holdfast.dev/member -o '${images}'`;
+  await expect.poll(() => terminal.paste(members), patience).toBe(`${next} ${next} ${next}`);
+  await namespace.settled('shop');
+  expect(await ask('shop', 'get greeting')).toBe('hello\n');
+  // what was set before stays
+  expect(await administrator.paste('kubectl get podmonitors')).toContain('-members');
+});

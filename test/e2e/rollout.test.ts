@@ -12,6 +12,7 @@ import { PROJECT_FOLDER } from './images.ts';
 import { type Load, underLoad } from './load.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl, run } from './shell.ts';
+import { IS_FULL } from './size.ts';
 
 const FIXED_SIZE = 'holdfast-e2e-fixed-size';
 
@@ -125,26 +126,29 @@ async function podUids(): Promise<ReadonlySet<string>> {
   return new Set(pods.map(({ metadata }) => metadata.uid));
 }
 
-test('a restart of all and a rebuild of the primary wait for no window, and lose no write', async () => {
-  await change(namespace, 'shop', { maintenanceWindow: farWindow() });
-  const [pods, handOvers] = [await podUids(), await countEvents('PrimaryChanged')];
-  let rebuilt = '';
-  const verdicts = await underLoad(load, 'restart and rebuild', async () => {
-    await restartAll();
-    expect(pods.isDisjointFrom(await podUids())).toBe(true);
-    const restarts = await countEvents('RestartingMember');
-    rebuilt = (await namespace.cluster('shop')).status.shards[0].primary ?? '';
-    expect(await holdfast('rebuild', 'shop', rebuilt, '--yes')).toContain('is back');
-    expect(await countEvents('RestartingMember')).toBe(restarts + 1);
-  });
-  for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
-  expect(await countEvents('PrimaryChanged')).toBeGreaterThanOrEqual(handOvers + 2);
-  await eventually('only its new claim is left', 60_000, async () => {
-    const claims = await namespace.list('pvc', `holdfast.dev/member=${rebuilt}`);
-    expect(claims.map(({ metadata }) => metadata.name)).toEqual([`${rebuilt}-3`]);
-    return true;
-  });
-});
+test.runIf(IS_FULL)(
+  'a restart of all and a rebuild of the primary wait for no window, and lose no write',
+  async () => {
+    await change(namespace, 'shop', { maintenanceWindow: farWindow() });
+    const [pods, handOvers] = [await podUids(), await countEvents('PrimaryChanged')];
+    let rebuilt = '';
+    const verdicts = await underLoad(load, 'restart and rebuild', async () => {
+      await restartAll();
+      expect(pods.isDisjointFrom(await podUids())).toBe(true);
+      const restarts = await countEvents('RestartingMember');
+      rebuilt = (await namespace.cluster('shop')).status.shards[0].primary ?? '';
+      expect(await holdfast('rebuild', 'shop', rebuilt, '--yes')).toContain('is back');
+      expect(await countEvents('RestartingMember')).toBe(restarts + 1);
+    });
+    for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
+    expect(await countEvents('PrimaryChanged')).toBeGreaterThanOrEqual(handOvers + 2);
+    await eventually('only its new claim is left', 60_000, async () => {
+      const claims = await namespace.list('pvc', `holdfast.dev/member=${rebuilt}`);
+      expect(claims.map(({ metadata }) => metadata.name)).toEqual([`${rebuilt}-3`]);
+      return true;
+    });
+  },
+);
 
 function evict(member: string): Promise<string> {
   const name = `${member}-0`;
