@@ -136,11 +136,9 @@ test('CLIENT LIST and MONITOR name the database', async () => {
   for (const line of [...lines, ['SELECT', '5'], ['CLIENT', 'INFO']]) {
     expect(databases(run(line))).toEqual(databases(await redis.call(...line)));
   }
-  await theirs.call('PING');
+  await expect.poll(() => shown.at(-1)).toContain('"CLIENT" "INFO"');
   const ours = monitor.connection.take();
-  // a monitor is shown its own PING, soon
-  const first = databases(shown.join('')).slice(0, databases(ours).length);
-  expect(databases(ours)).toEqual(first);
+  expect(databases(ours)).toEqual(databases(shown.join('')));
   expect(databases(ours)).toContain(' [4 ');
   redis.close();
   theirs.close();
