@@ -6,13 +6,20 @@ import { DEFAULT_DECODER_LIMITS, RequestDecoder } from './decoder.ts';
 
 /** What a decoder gives for `input` cut into pieces of `pieceBytes`: commands as word lists, then an error. */
 function decode(input: string, pieceBytes: number, authenticated = true): unknown[] {
+  const pieces: string[] = [];
+  for (let at = 0; at < input.length; at += pieceBytes)
+    pieces.push(input.slice(at, at + pieceBytes));
+  return decodePieces(pieces, authenticated);
+}
+
+function decodePieces(pieces: readonly string[], authenticated = true): unknown[] {
   const decoder = new RequestDecoder();
   decoder.setLimits(DEFAULT_DECODER_LIMITS, authenticated);
-  const bytes = fromLatin1(input);
-  const readBuffer = new Uint8Array(pieceBytes + 3);
+  const longest = pieces.reduce((most, { length }) => Math.max(most, length), 0);
+  const readBuffer = new Uint8Array(longest + 3);
   const out: unknown[] = [];
-  for (let at = 0; at < bytes.length; at += pieceBytes) {
-    const piece = bytes.subarray(at, at + pieceBytes);
+  for (const text of pieces) {
+    const piece = fromLatin1(text);
     readBuffer.fill(0x21);
     readBuffer.set(piece, 3);
     decoder.feed(readBuffer, 3, 3 + piece.length);
@@ -91,6 +98,22 @@ test('an unauthenticated client may send 10 arguments of 16384 bytes', () => {
   expect(decode('*1\r\n$16385\r\n', 1, false)).toEqual([
     'ERR Protocol error: unauthenticated bulk length',
   ]);
+});
+
+test('where one command was cut has no bearing on another: all pairs of cuts', () => {
+  const many = 'abcdefghijkl'.split('');
+  const input = [
+    `*12\r\n${many.map((word) => `$1\r\n${word}\r\n`).join('')}`,
+    '*2\r\n$3\r\nGET\r\n$10\r\n0123456789\r\n',
+    'a\nb\r\n*0\r\n*1\r\n$0\r\n\r\n',
+  ].join('');
+  const commands = [many, ['GET', '0123456789'], ['a'], ['b'], ['']];
+  for (let first = 1; first < input.length; first++) {
+    for (let second = first + 1; second < input.length; second++) {
+      const pieces = [input.slice(0, first), input.slice(first, second), input.slice(second)];
+      expect({ pieces, commands: decodePieces(pieces) }).toEqual({ pieces, commands });
+    }
+  }
 });
 
 test('any cutting of any stream gives the same commands', () => {

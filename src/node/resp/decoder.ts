@@ -180,7 +180,8 @@ export class RequestDecoder {
 
   /** Reads on. 'command': {@link args} hold one. 'more': input is used up. 'error': see {@link error}. */
   next(): Decoded {
-    if (this.#missing > 0) return this.#careful();
+    // what the careful way has begun it must end, or it would remember of one command for another
+    if (this.#missing > 0 || this.#searched > 0) return this.#careful();
     const end = this.#quick(this.#at, this.args);
     if (end === NONE_QUICK) return this.#careful();
     this.#at = end;
