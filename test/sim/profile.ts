@@ -82,6 +82,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     // some are in the middle of an upgrade: whoever starts again is of the newest version
     formatLevel: seed % 4 === 2 ? 0 : FORMAT_LEVEL,
     database: seed % 8 === 5 ? 3 : 0,
+    porters: seed % 7 === 3 || seed % 7 === 5,
   };
   return {
     shard,

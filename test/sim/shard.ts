@@ -28,6 +28,7 @@ import { SimDiskError } from './disk-error.ts';
 import { type Kind, SimMember } from './member.ts';
 import { describe, newId } from './naming.ts';
 import { SimNetwork } from './network.ts';
+import { openByPorter } from './porter.ts';
 import { SimPulses } from './pulse.ts';
 import { LIMITS, PROCESS, SESSION_LIMITS } from './settings.ts';
 import { NO_OBSERVER, type Observer } from './observer.ts';
@@ -63,6 +64,8 @@ export interface ShardOptions {
   readonly clusterMode?: boolean;
   /** That of all connections, as if they had selected it. */
   readonly database?: number;
+  /** Clients come by way of a porter (porter.ts). */
+  readonly porters?: boolean;
   /** By how much a monotonic clock may be fast or slow, as a part of 1; 0.01 when absent. */
   readonly drift?: number;
   /** By how much a wall clock is off, at most. */
@@ -314,10 +317,11 @@ export class SimShard {
   connect(place: SimMember): SimConnection {
     invariant(place.member !== null, 'clients connect to a running member');
     const { generation } = place;
-    const connection = new SimConnection(++this.#connections, (run) =>
-      this.deliver(place, generation, run),
-    );
-    connection.handler = place.member.host.open(connection);
+    const deliver = (run: () => void): void => this.deliver(place, generation, run);
+    const connection = new SimConnection(++this.#connections, deliver);
+    connection.handler = this.options.porters
+      ? openByPorter(this.world, place.member.host, connection, deliver)
+      : place.member.host.open(connection);
     place.member.host.sessions.get(connection.id)?.select(this.options.database ?? 0);
     place.connections.add(connection);
     this.observer.connected(place, connection);

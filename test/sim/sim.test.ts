@@ -31,6 +31,7 @@ test('a seed does the same again, event by event', () => {
 });
 
 test.each([
+  [3, 'a read ends within the count of a command, and a later one within another command'],
   [15, 'a batch behind a checkpoint is lost when the next leader goes on before the checkpoint'],
   [1042, 'a newcomer is lost just as it is made a voter'],
   [3192, 'a file is fetched while the log gets as far by entries'],
