@@ -104,18 +104,22 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     shards,
     settled: shards.filter((shard) => !hasNoSlots(shard, intent, observed)),
     unowned: unownedOf(observed, shards),
-    resharding: planResharding(
-      shards,
-      observed.settings?.revision ?? 0,
-      pause,
-      keptDivision(observed, context),
-    ),
+    resharding: reshardingOf({ observed, context, shards }, pause),
     zones,
     claimGenerations,
     memory,
     restoration,
     logStorageSize: logStorageSize(spec),
   };
+}
+
+/** @param pause why no slots may move now, in words; '' when they may */
+export function reshardingOf(
+  { observed, context, shards }: Pick<ClusterView, 'observed' | 'context' | 'shards'>,
+  pause: string,
+): Resharding {
+  const revision = observed.settings?.revision ?? 0;
+  return planResharding(shards, revision, pause, keptDivision(observed, context));
 }
 
 /** Members get no more memory than before until all volumes have grown for it, which may take long, or never be. */

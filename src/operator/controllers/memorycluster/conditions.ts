@@ -12,6 +12,7 @@ import { isReshaping } from '#operator/topology/shard.ts';
 import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { clusterIdOf, REMOVE_CLAIMS } from './adoption.ts';
+import { SLOTS_WAIT } from './exclusion.ts';
 import { replacing } from './membership.ts';
 import type { SettingsPlan } from './members.ts';
 import { describeMoves, isResharding } from './moves.ts';
@@ -63,7 +64,7 @@ export function judgeAll(findings: Findings, now: string): readonly ClusterInten
     reachable(findings),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
     paused(findings),
-    reconciling(findings),
+    withHeldSlots(reconciling(findings), findings),
     stalled(findings),
     cpuLimited(findings),
   ];
@@ -403,6 +404,15 @@ function reconciling(findings: Findings): ClusterIntent | null {
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
   return arriving(view);
+}
+
+/** Of restarts and moves `Reconciling` names the restarts: it also says that the others wait. */
+function withHeldSlots(
+  intent: ClusterIntent | null,
+  { view, rollout }: Findings,
+): ClusterIntent | null {
+  if (intent === null || !rollout.holdsSlots || !isResharding(view)) return intent;
+  return { ...intent, message: `${intent.message}; ${SLOTS_WAIT}` };
 }
 
 /** A new member has its vote some time before its pod is ready, and only then may a drain take another. */

@@ -8,9 +8,10 @@ import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { isOpen } from '#operator/topology/windows.ts';
 import { isPlain } from './cluster-mode.ts';
-import { hasFullDisk, isHealthy } from './cluster-view.ts';
+import { hasFullDisk } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { newCommands } from './commands.ts';
+import { areHealthy, strandedShards, UNREADY_MS } from './exclusion.ts';
 import {
   desiredSet,
   growingClaims,
@@ -22,14 +23,12 @@ import {
 import { outgrownVolumes } from './outgrown-volumes.ts';
 import { hasServed } from './restore.ts';
 
-/** A pod that was only made again, by a drain for instance, is ready by then. */
-const UNREADY_MS = 300_000;
 /** From this part of `maxmemory` on, writes are refused or about to be. */
 const FULL = 0.95;
 
 /** @param now RFC 3339 */
 export function holdsChangesBack(view: ClusterView, now: string): boolean {
-  const { observed, context, intent, members } = view;
+  const { observed, context, intent } = view;
   const { previous } = observed;
   if (context.spec.maintenanceWindow === '' || !hasServed(previous)) return false;
   if (previous?.pendingUpdates?.begun === true) return false;
@@ -37,7 +36,7 @@ export function holdsChangesBack(view: ClusterView, now: string): boolean {
   if (newCommands(view).some(({ name }) => name === 'apply-now')) return false;
   if (relievesMemory(view) || changesAccess(view)) return false;
   // What cannot begin in the window would otherwise begin at any time after it.
-  const canBegin = members.every(({ name }) => isHealthy(observed.members.get(name)));
+  const canBegin = areHealthy(view, strandedShards(view, now));
   return !(canBegin && isOpen(intent.maintenanceWindow, now));
 }
 

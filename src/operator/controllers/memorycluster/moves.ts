@@ -13,13 +13,17 @@ import {
 } from '#operator/resources/names.ts';
 import { primaryHost } from '#operator/resources/services.ts';
 import type { Action } from './actions.ts';
+import { reshardingOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { SLOTS_WAIT } from './exclusion.ts';
+import type { RolloutPlan } from './rollout.ts';
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
 
-export function moveActions(view: ClusterView): readonly Action[] {
+export function moveActions(view: ClusterView, { holdsSlots }: RolloutPlan): readonly Action[] {
   const { shards, resharding, context } = view;
   if (context.spec.suspend) return [];
+  if (holdsSlots) return giveAway({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) });
   const { toDivide } = resharding;
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);

@@ -16,8 +16,8 @@ import type { Action } from './actions.ts';
 import { allClaimsOf, clusterIdOf } from './adoption.ts';
 import { capacityOf, claimOf, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { areHealthy } from './exclusion.ts';
 import { LEAST_VOTERS } from './membership.ts';
-import { isResharding } from './moves.ts';
 import { volumeSizeOf } from './objects.ts';
 import type { Obstacle } from './observed.ts';
 import type { OrdersPlan } from './orders.ts';
@@ -76,8 +76,11 @@ export function planVolumes(
   { rebuild }: OrdersPlan,
 ): VolumePlan {
   if (rebuild !== undefined) return planRebuild(view, rollout, rebuild);
-  const outgrown = rollout.holdsBack ? [] : outgrownVolumes(view);
-  const removed = removals(view);
+  const { holdsBack, stranded } = rollout;
+  const due = holdsBack ? [] : outgrownVolumes(view);
+  const outgrown = due.filter(({ member }) => !stranded.has(member.shard));
+  // In a stranded shard the successor of a claim may not vote yet.
+  const removed = stranded.size === 0 ? removals(view) : [];
   if (outgrown.length + removed.length === 0 || !isAtRest(view, rollout)) return NOTHING;
   const next = nextOf(view, outgrown);
   if (next === undefined) return { actions: removed, events: [] };
@@ -121,13 +124,12 @@ function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume 
   return outgrown.find(({ member }) => next.step === 'restart' && member.name === next.member);
 }
 
-/** Every member runs on its newest claim, votes and has the log. */
-function isAtRest(view: ClusterView, { outdated }: RolloutPlan): boolean {
-  const { observed, context, members, shards } = view;
-  if (context.spec.suspend || isResharding(view) || !shards.every(isWhole)) return false;
-  return (
-    outdated.length === 0 && members.every(({ name }) => isHealthy(observed.members.get(name)))
-  );
+/** Every member runs on its newest claim, votes and has the log. Slots may move: they stop for the member's turn. */
+function isAtRest(view: ClusterView, { outdated, stranded }: RolloutPlan): boolean {
+  const isDue = ({ name, shard }: Member) => !stranded.has(shard) && outdated.includes(name);
+  if (view.context.spec.suspend || view.members.some(isDue)) return false;
+  const areWhole = view.shards.every((shard) => stranded.has(shard.name) || isWhole(shard));
+  return areWhole && areHealthy(view, stranded);
 }
 
 function isWhole(shard: ShardView): boolean {

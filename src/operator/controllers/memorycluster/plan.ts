@@ -105,7 +105,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...restoreActions(observed, view.restoration, now),
     ...formationActions(view),
     ...membershipActions(view, now),
-    ...moveActions(view),
+    ...moveActions(view, rollout),
     ...peerActions(view),
     ...roleActions(view),
     ...commandActions(view),

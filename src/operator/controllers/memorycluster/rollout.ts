@@ -7,6 +7,7 @@ import type { Action } from './actions.ts';
 import { isNew } from './addresses.ts';
 import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { areSlotsMoving, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import {
   desiredSet,
@@ -31,6 +32,10 @@ export interface RolloutPlan {
   readonly held: readonly string[];
   /** What the rollout waits for; '' when it does not. */
   readonly waitingFor: string;
+  /** Restarts are under way and get on: no slots are to move. */
+  readonly holdsSlots: boolean;
+  /** Shards that it does not wait for. */
+  readonly stranded: ReadonlySet<string>;
 }
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
@@ -57,18 +62,29 @@ export function planRollout(
   const outdated = new Set(
     existing.filter((member) => due.has(member) || ordered.has(member.name)),
   );
+  const stranded = strandedShards(view, now);
+  const awaited = existing.filter(({ shard }) => !stranded.has(shard));
+  const isRepair = ({ name }: Member): boolean => !isHealthy(view.observed.members.get(name));
   // A new template may mend a shard without a majority. An order does not, and an empty disk makes it worse.
   const mayGo = (member: Member): boolean =>
     (due.has(member) && !givesUpDisk(view, member)) || canSpare(view, member);
-  const going = new Set([...outdated].filter(mayGo));
+  const going = new Set(
+    [...outdated].filter(mayGo).filter((member) => !stranded.has(member.shard) || isRepair(member)),
+  );
+  const queue = existing.filter((member) => !stranded.has(member.shard) || going.has(member));
+  const away = returning(
+    view,
+    existing.filter((member) => !outdated.has(member)),
+  );
   const isBlocked = outdated.size > 0 && going.size === 0;
   return {
-    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing, going, ordered }, now)),
+    ...(isBlocked ? UNTIL_HEALTHY : nextTurn(view, { existing: queue, going, ordered }, now)),
     outdated: [...outdated].map(({ name }) => name),
-    returning: returning(
-      view,
-      existing.filter((member) => !outdated.has(member)),
-    ),
+    returning: away,
+    holdsSlots:
+      awaited.some((member) => going.has(member) || away.includes(member.name)) &&
+      !awaited.some((member) => isStuck(view, member, now)),
+    stranded,
     holdsBack,
     held: changing.filter((member) => !outdated.has(member)).map(({ name }) => name),
   };
@@ -116,9 +132,11 @@ function nextTurn(view: ClusterView, { existing, going, ordered }: Queue, now: s
   if (next.step === 'wait') return UNTIL_HEALTHY;
   const member = existing.find(({ name }) => name === next.member);
   if (member === undefined) return NOTHING;
-  // A healthy voter is not missing while the voters change.
-  const isChanging = shards.some(({ membership }) => membership?.step === 'change');
-  if (isChanging && isHealthy(observed.members.get(member.name))) return UNTIL_HEALTHY;
+  if (isHealthy(observed.members.get(member.name))) {
+    // A healthy voter is not missing while the voters change.
+    if (shards.some(({ membership }) => membership?.step === 'change')) return UNTIL_HEALTHY;
+    if (areSlotsMoving(view)) return { ...NOTHING, waitingFor: 'MovingSlots' };
+  }
   if (!next.handOver) return restart(view, member, ordered.has(member.name));
   return replicasOf(member, existing).some(({ name }) => isNew(view, name, now))
     ? { ...NOTHING, waitingFor: 'NamesKnown' }

@@ -10,6 +10,7 @@ import { isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { newCommands } from './commands.ts';
 import type { EndedCommand } from './commands.ts';
+import { areHealthy } from './exclusion.ts';
 import type { Standing } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';
 import { isResharding } from './moves.ts';
@@ -50,7 +51,7 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   if (!follows || !spec.autoMinorVersionUpgrade) return stays;
   const waitingFor = !isOpen(intent.maintenanceWindow, now)
     ? 'MaintenanceWindow'
-    : rollout.outdated.length > 0 || !view.members.every(({ name }) => isCalm(view, name))
+    : rollout.outdated.length > 0 || !areHealthy(view, rollout.stranded)
       ? 'MembersHealthy'
       : observed.othersCalm
         ? ''
