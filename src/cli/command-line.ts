@@ -1,7 +1,7 @@
 /** The words of the command line: every verb, and what `holdfast VERB …` means by it. */
 import { parseArgs } from 'node:util';
 import { applyNow } from './apply-now.ts';
-import { backup, backups, exportRdb, restore } from './backup.ts';
+import { backup, backups, exportRdb, restore } from './local-backups.ts';
 import { completion } from './complete.ts';
 import { connect } from './connect.ts';
 import { failover } from './failover.ts';

@@ -4,7 +4,7 @@ import { LocalClusterError } from '#operator/local/cluster.ts';
 import { DamagedFileError } from '#operator/local/files.ts';
 import { ManifestError } from '#operator/local/manifest.ts';
 import { PortError } from '#operator/local/ports.ts';
-import { BackupError } from './backup.ts';
+import { BackupError } from './local-backups.ts';
 import { readCommandLine, usage, VERBS } from './command-line.ts';
 import { complete } from './complete.ts';
 import { UsageError, VerbError } from './verb.ts';
