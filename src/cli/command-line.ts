@@ -1,22 +1,24 @@
 /** The words of the command line: every verb, and what `holdfast VERB …` means by it. */
 import { parseArgs } from 'node:util';
 import { applyNow } from './apply-now.ts';
-import { backup, backups, exportRdb, restore } from './local-backups.ts';
+import { backup } from './backup.ts';
 import { completion } from './complete.ts';
 import { connect } from './connect.ts';
 import { failover } from './failover.ts';
 import { KUBE_HELP } from './kube.ts';
 import { local } from './local.ts';
+import { backups, exportRdb } from './local-backups.ts';
 import { logs } from './logs.ts';
 import { quickstart } from './quickstart.ts';
 import { rebuild } from './rebuild.ts';
 import { report } from './report.ts';
 import { restart } from './restart.ts';
+import { restore } from './restore.ts';
 import { recover } from './recover.ts';
 import { status } from './status.ts';
 import { top } from './top.ts';
 import { users } from './users.ts';
-import { type GivenOptions, UsageError, type Verb } from './verb.ts';
+import { type GivenOptions, optionsOf, programName, UsageError, type Verb } from './verb.ts';
 
 export const VERBS: ReadonlyMap<string, Verb> = new Map([
   ['quickstart', quickstart],
@@ -40,8 +42,10 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
 ]);
 
 export function usage(): string {
-  const verbs = [...VERBS.values()];
-  const name = process.env['HOLDFAST_CALLED'] ?? 'holdfast';
+  const verbs = [...VERBS.values()].flatMap((verb) =>
+    verb.local === undefined ? [verb] : [verb, verb.local.verb],
+  );
+  const name = programName();
   const synopses = verbs.map(({ synopsis }) => `${name} ${synopsis}\n`);
   const texts = verbs.map(({ help }) => `\n${help}`);
   return (
@@ -64,16 +68,26 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   if (values['version'] === true) return { wants: 'version' };
   const [name, ...operands] = positionals;
   if (values['help'] === true || name === undefined) return { wants: 'help' };
-  const verb = VERBS.get(name);
-  if (verb === undefined) throw new UsageError(`there is no command ${name}`);
+  const named = VERBS.get(name);
+  if (named === undefined) throw new UsageError(`there is no command ${name}`);
+  const verb = formOf(named, Object.keys(values), operands);
+  const where = verb === named ? '' : ' on this machine';
   const refused = Object.keys(values).find((option) => !(option in verb.options));
-  if (refused !== undefined) throw new UsageError(`${name} takes no --${refused}`);
+  if (refused !== undefined) throw new UsageError(`${name}${where} takes no --${refused}`);
   return { wants: verb, options: values, operands };
+}
+
+function formOf(verb: Verb, options: readonly string[], operands: readonly string[]): Verb {
+  if (verb.local === undefined) return verb;
+  const { verb: here, leastOperands } = verb.local;
+  const isOnlyHere = (option: string): boolean =>
+    option in here.options && !(option in verb.options);
+  return operands.length >= leastOperands || options.some(isOnlyHere) ? here : verb;
 }
 
 /** Options may stand before the verb, so those of all verbs are known here. */
 function parse(args: readonly string[]) {
-  const ofVerbs = [...VERBS.values()].map(({ options }) => options);
+  const ofVerbs = [...VERBS.values()].map(optionsOf);
   const options = Object.assign(
     { help: { type: 'boolean', short: 'h' }, version: { type: 'boolean' } },
     ...ofVerbs,

@@ -10,7 +10,7 @@ import type { KubeObject } from '#operator/kube/object.ts';
 import type { COMMANDS } from '#operator/resources/names.ts';
 import { findCluster, type Kube, wantsJson, writeJson } from './kube.ts';
 import { seconds } from './terminal.ts';
-import { EXIT, type GivenOptions, UsageError, VerbError } from './verb.ts';
+import { EXIT, type GivenOptions, programName, UsageError, VerbError } from './verb.ts';
 
 export const COMMAND_OPTIONS = {
   yes: { type: 'boolean', short: 'y' },
@@ -135,8 +135,8 @@ async function outcome(
   }
   throw new VerbError(
     leftCount > 0
-      ? `no member has come back in ${seconds(MEMBER_PATIENCE_MS)}, and the operator goes on: see holdfast status ${cluster}`
-      : `nothing has come of it in ${seconds(PATIENCE_MS)}: see holdfast status ${cluster}, and that the operator runs`,
+      ? `no member has come back in ${seconds(MEMBER_PATIENCE_MS)}, and the operator goes on: see ${programName()} status ${cluster}`
+      : `nothing has come of it in ${seconds(PATIENCE_MS)}: see ${programName()} status ${cluster}, and that the operator runs`,
   );
 }
 

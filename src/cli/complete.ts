@@ -5,8 +5,9 @@
  */
 import { parseArgs } from 'node:util';
 import { listAt, stringAt } from '#operator/kube/object.ts';
-import { clustersIn, KUBE_OPTIONS, withKube } from './kube.ts';
-import { type GivenOptions, UsageError, type Verb } from './verb.ts';
+import { clustersIn, withKube } from './kube.ts';
+import { type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
+import { whyNotRestorable } from './words/progress.ts';
 
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_holdfast() {
@@ -48,7 +49,7 @@ export async function complete(
   words: readonly string[],
 ): Promise<void> {
   const word = words.at(-1) ?? '';
-  const { options, operands } = parsed(words.slice(0, -1));
+  const { options, operands } = parsed(verbs, words.slice(0, -1));
   const [name, ...given] = operands;
   const verb = verbs.get(name ?? '');
   const isOfKube = verb !== undefined && 'kubeconfig' in verb.options;
@@ -56,28 +57,31 @@ export async function complete(
     verb === undefined
       ? [...verbs.keys()]
       : word.startsWith('-')
-        ? Object.keys(verb.options).map((option) => `--${option}`)
+        ? Object.keys(optionsOf(verb)).map((option) => `--${option}`)
         : isOfKube
           ? // what cannot be asked for is not suggested
             await names(verb, given, options).catch(() => [])
           : [];
   const fitting = suggestions.filter((one) => one.startsWith(word));
-  const takesFiles = verb !== undefined && !isOfKube;
+  const takesFiles = verb !== undefined && (!isOfKube || verb.local !== undefined);
   process.stdout.write(`${[...fitting, takesFiles ? ':0' : ':4'].join('\n')}\n`);
 }
 
-function parsed(words: readonly string[]): { options: GivenOptions; operands: readonly string[] } {
+function parsed(
+  verbs: ReadonlyMap<string, Verb>,
+  words: readonly string[],
+): { options: GivenOptions; operands: readonly string[] } {
   const args = [...words];
   const { values, positionals } = parseArgs({
     args,
-    options: KUBE_OPTIONS,
+    options: Object.assign({}, ...[...verbs.values()].map(optionsOf)) as Verb['options'],
     strict: false,
     allowPositionals: true,
   });
   return { options: values, operands: positionals };
 }
 
-/** Clusters; behind one its shards and members, as far as the verb takes them. */
+/** Snapshots or clusters; behind a cluster its shards and members, as far as the verb takes them. */
 async function names(
   { synopsis }: Verb,
   given: readonly string[],
@@ -85,8 +89,16 @@ async function names(
 ): Promise<string[]> {
   let found: string[] = [];
   await withKube(options, async (kube) => {
+    // an option whose value is still to come is read as a flag
+    const isModel = options['like'] === true;
+    if (synopsis.includes('SNAPSHOT') && given.length === 0 && !isModel) {
+      const { items } = await kube.client.list('Snapshot', kube.namespace);
+      const whole = items.filter((one) => whyNotRestorable(one) === null);
+      found = whole.map(({ metadata }) => metadata.name);
+      return;
+    }
     const clusters = await clustersIn(kube, kube.namespace);
-    if (given.length === 0) {
+    if (given.length === 0 || isModel) {
       if (synopsis.includes('CLUSTER')) found = clusters.map(({ metadata }) => metadata.name);
       return;
     }

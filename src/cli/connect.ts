@@ -10,7 +10,7 @@ import type { KubeObject } from '#operator/kube/object.ts';
 import { LABELS, PATHS } from '#operator/resources/names.ts';
 import { findCluster, type Kube, KUBE_OPTIONS, withKube } from './kube.ts';
 import { mayAnswer, podsOf } from './members.ts';
-import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from './verb.ts';
+import { EXIT, type GivenOptions, UsageError, type Verb, VerbError, programName } from './verb.ts';
 import { pictureOfPod } from './words/pods.ts';
 import { type Login, redisCliArguments } from './words/redis-cli.ts';
 
@@ -72,7 +72,7 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
   );
   const found = data.find((pod) => pictureOfPod(pod).ready) ?? data.find(mayAnswer);
   if (found !== undefined) return found.metadata.name;
-  throw new VerbError(`no member of ${cluster} runs: see holdfast status ${cluster}`);
+  throw new VerbError(`no member of ${cluster} runs: see ${programName()} status ${cluster}`);
 }
 
 /** Who to be, out of the cluster's ACL. */

@@ -4,7 +4,13 @@
  */
 import type { ParseArgsOptionsConfig } from 'node:util';
 import type { KubeClient } from '#operator/kube/client.ts';
-import { ApiError, DeadlineError, errorMessage, isNotFound } from '#operator/kube/errors.ts';
+import {
+  ApiError,
+  DeadlineError,
+  errorMessage,
+  isConflict,
+  isNotFound,
+} from '#operator/kube/errors.ts';
 import type { KubeObject } from '#operator/kube/object.ts';
 import { EXIT, type GivenOptions, UsageError, VerbError } from './verb.ts';
 import { refusalText } from './words/refusal.ts';
@@ -101,6 +107,21 @@ export async function findCluster(kube: Kube, name: string): Promise<KubeObject>
         : 'there is none at all';
   const message = `there is no MemoryCluster ${name} in namespace ${namespace}; ${hint}`;
   throw new VerbError(message, EXIT.unknown);
+}
+
+/** Never changes an object that is there. */
+export async function createNew({ client }: Kube, object: KubeObject): Promise<KubeObject> {
+  try {
+    return await client.create(object, 'holdfast-cli');
+  } catch (error) {
+    throw isConflict(error) ? nameTaken(object.kind, object.metadata.name) : error;
+  }
+}
+
+export function nameTaken(kind: string, name: string): VerbError {
+  return new VerbError(
+    `there is a ${kind} ${name} already, which stays as it is: choose another name`,
+  );
 }
 
 /** What `read` gives, or null and a line in `hidden` where it may not be read. */

@@ -87,7 +87,7 @@ test('a Snapshot in a manifest is made once, into a folder for the claim of its 
 }, 180_000);
 
 test('what is missing on the command line is named', async () => {
-  await expect(holdfast('backup', 'shop')).rejects.toMatchObject({
+  await expect(holdfast('backup', 'shop', '--data', '.data')).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringMatching(/it needs a CLUSTER, a PLACE/),
   });

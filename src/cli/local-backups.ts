@@ -23,9 +23,9 @@ export class BackupError extends Error {
   override readonly name = 'BackupError';
 }
 
-export const backup: Verb = {
+export const localBackup: Verb = {
   synopsis: 'backup CLUSTER PLACE [--name NAME] [--data DIR]',
-  help: `backup writes the content of a cluster that runs here to PLACE, while it serves: a folder, or s3://BUCKET/PREFIX
+  help: `backup CLUSTER PLACE writes the content of a cluster that runs here to PLACE, while it serves: a folder, or s3://BUCKET/PREFIX
 with keys from the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
 
   --name NAME      of the backup (default: the time)
@@ -36,18 +36,13 @@ with keys from the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
   options: { ...PLACE_OPTIONS, name: { type: 'string' }, data: { type: 'string' } },
   async run(options, operands) {
     const [cluster, place] = needed(operands, ['a CLUSTER', 'a PLACE']);
-    const { data = '.data', name = timeName(new Date()) } = options;
-    if (!NAME.test(String(name))) {
-      throw new UsageError(`--name ${String(name)} must be of lower-case letters, digits and "-"`);
-    }
+    const { data = '.data' } = options;
+    const name = readBackupName(options);
     const files = clusterFiles(String(data), cluster);
     const source = sourceOf(files, { name: cluster, namespace: 'default' });
     if (source === null) throw new BackupError(`there is no cluster ${cluster} in ${String(data)}`);
     const task = { ...accessOf(place, options), ...source } as const;
-    const made = await send(
-      { ...task, task: 'backup', backup: String(name), source: 'manual' },
-      'backup',
-    );
+    const made = await send({ ...task, task: 'backup', backup: name, source: 'manual' }, 'backup');
     console.log(backupLine(made));
   },
 };
@@ -90,10 +85,10 @@ export const exportRdb: Verb = {
   },
 };
 
-export const restore: Verb = {
+export const localRestore: Verb = {
   synopsis:
     'restore PLACE BACKUP MANIFEST… [--expiry keep|shift] [--data DIR] [--base-port N] [--once]',
-  help: `restore runs a new cluster as local does, which begins with the content of BACKUP: as backups names it, or
+  help: `restore PLACE … runs a new cluster as local does, which begins with the content of BACKUP: as backups names it, or
 an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any number of shards.
 
   --expiry keep    keys expire at their time, so what is past is gone (default)
@@ -130,12 +125,19 @@ an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any 
   },
 };
 
-function readExpiry({ expiry = 'keep' }: GivenOptions): Expiry {
+export function readExpiry({ expiry = 'keep' }: GivenOptions): Expiry {
   if (expiry === 'keep' || expiry === 'shift') return expiry;
   throw new UsageError(`--expiry ${String(expiry)} must be keep or shift`);
 }
 
 const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
+
+/** `--name`, or else the time behind `prefix`. */
+export function readBackupName({ name }: GivenOptions, prefix = ''): string {
+  if (name === undefined) return `${prefix}${timeName(new Date())}`;
+  if (NAME.test(String(name))) return String(name);
+  throw new UsageError(`--name ${String(name)} must be of lower-case letters, digits and "-"`);
+}
 
 /** The operands; a {@link UsageError} names the first that is missing. */
 function needed(operands: readonly string[], names: readonly string[]): readonly string[] {

@@ -7,7 +7,19 @@ export interface Verb {
   /** What it does and what its options mean, for the usage. */
   readonly help: string;
   readonly options: ParseArgsOptionsConfig;
+  /** What the same word means for clusters on this machine: with so many operands, or an option that only it has. */
+  readonly local?: { readonly verb: Verb; readonly leastOperands: number };
   run(options: GivenOptions, operands: readonly string[]): Promise<void>;
+}
+
+/** Those of both its forms. */
+export function optionsOf({ options, local }: Verb): ParseArgsOptionsConfig {
+  return { ...options, ...local?.verb.options };
+}
+
+/** As it was typed: who has only the plugin has no `holdfast`. */
+export function programName(): string {
+  return process.env['HOLDFAST_CALLED'] ?? 'holdfast';
 }
 
 /** By name, of those that the verb has. */

@@ -3,13 +3,15 @@
  * with its Snapshot, and when the whole namespace is gone another one with what the bucket has. Users are no part of
  * a backup.
  */
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Snapshot } from '#operator/api/kinds.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { PROJECT_FOLDER } from './images.ts';
 import { underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { eventually, kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const KEYS = 500;
@@ -113,6 +115,10 @@ def admits(node, name):
 print(*(name for name in ("default", "founder", "heir") if any(admits(node, name) for node in client.get_primaries())))
 `;
 
+function holdfast(...words: string[]): Promise<string> {
+  return run(join(PROJECT_FOLDER, 'bin/holdfast'), [...words, '-n', namespace.name]);
+}
+
 async function backUp(name: string, backups: object): Promise<NonNullable<Snapshot['status']>> {
   const spec = { clusterName: 'shop', backups, verify: true };
   await namespace.apply({ apiVersion: API, kind: 'Snapshot', metadata: { name }, spec });
@@ -150,16 +156,17 @@ test('nothing of its courier is left, and the backup is read back', async () => 
 
 test('a cluster of another shape begins with a Snapshot when the first is gone', async () => {
   const digest = await python('shop', digestOf(true));
-  await backUp('at-rest', BACKUPS);
+  const made = await holdfast('backup', 'shop', '--name', 'at-rest');
+  expect(made).toContain('in volume claim backups, folder e2e: shop/');
+  // the API server takes what a new cluster would get of the spec of this one
+  const input = await holdfast('restore', 'at-rest', 'twin', '--dry-run');
+  expect(input).toContain('aclName: app');
+  await kubectl(['create', '--dry-run=server', '-f', '-'], { input });
   await namespace.kubectl('delete', 'memorycluster', 'shop', '--wait');
-  const spec = {
-    numShards: SHARDS + 1,
-    numReplicasPerShard: 0,
-    aclName: 'app',
-    snapshotName: 'at-rest',
-  };
-  await namespace.apply(memoryCluster('by-snapshot', spec));
-  const tookMs = await namespace.ready('by-snapshot', 300_000);
+  const shape = ['--shards', String(SHARDS + 1), '--replicas', '0', '--acl', 'app'];
+  const startedMs = Date.now();
+  expect(await holdfast('restore', 'at-rest', 'by-snapshot', ...shape)).toContain('serves');
+  const tookMs = Date.now() - startedMs;
   console.log(`e2e: by-snapshot serves its backup after ${tookMs} ms`);
   expect(await answer('by-snapshot', digestOf(true), pod)).toBe(digest);
   await namespace.kubectl('delete', 'memorycluster', 'by-snapshot', '--wait');

@@ -208,6 +208,7 @@ const ROOMS: Record<string, Room> = {
       '#operator/resources/names.ts',
       'node:',
       'ioredis',
+      'yaml',
     ],
   },
   'src/cli/words': {

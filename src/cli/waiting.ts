@@ -1,0 +1,76 @@
+/** Waits for what the operator makes of a new object, and tells each step on stderr. It deletes nothing. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isNotFound } from '#operator/kube/errors.ts';
+import type { KubeObject } from '#operator/kube/object.ts';
+import { type Kube, wantsJson, writeJson } from './kube.ts';
+import { type GivenOptions, UsageError, VerbError } from './verb.ts';
+import type { Progress } from './words/progress.ts';
+
+export const WAIT_OPTIONS = {
+  'no-wait': { type: 'boolean' },
+  timeout: { type: 'string' },
+} as const;
+
+const LOOK_EVERY_MS = 500;
+/** Much that is in the way goes by itself within this time. */
+const STUCK_PATIENCE_MS = 120_000;
+const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
+
+export interface Waiting {
+  /** null: not at all. */
+  readonly timeoutMs: number | null;
+  readonly asJson: boolean;
+}
+
+/** To be read before anything is made, so that a wrong command line makes nothing. */
+export function readWaiting(options: GivenOptions): Waiting {
+  const given = String(options['timeout'] ?? '1h');
+  const [, amount, unit] = /^([1-9]\d*)([smh])$/.exec(given) ?? [];
+  if (unit === undefined) throw new UsageError(`--timeout ${given} must be as 90s, 10m or 2h`);
+  const timeoutMs = options['no-wait'] === true ? null : Number(amount) * UNITS_MS[unit];
+  return { timeoutMs, asJson: wantsJson(options) };
+}
+
+/** Prints how it ended; for programs the object as it was last seen, also when it went wrong. */
+export async function follow(
+  { client, namespace }: Kube,
+  kind: 'Snapshot' | 'MemoryCluster',
+  made: KubeObject,
+  progressOf: (object: KubeObject) => Progress,
+  { timeoutMs, asJson }: Waiting,
+): Promise<void> {
+  const { name, uid } = made.metadata;
+  const what = `${kind} ${name}`;
+  const see = `see kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
+  if (timeoutMs === null) {
+    if (asJson) writeJson(made);
+    else process.stdout.write(`${what} was created: ${see}\n`);
+    return;
+  }
+  let movedMs = performance.now();
+  const untilMs = movedMs + timeoutMs;
+  let told = '';
+  for (;;) {
+    const object = await client.get(kind, namespace, name).catch((error: unknown) => {
+      if (isNotFound(error)) return null;
+      throw error;
+    });
+    if (object === null || object.metadata.uid !== uid) throw new VerbError(`${what} was deleted`);
+    const { state, words } = progressOf(object);
+    const nowMs = performance.now();
+    if (state !== 'stuck') movedMs = nowMs;
+    const isTooLong = nowMs >= untilMs || nowMs - movedMs >= STUCK_PATIENCE_MS;
+    if (state === 'done' || state === 'failed' || isTooLong) {
+      if (asJson) writeJson(object);
+      if (state === 'failed') throw new VerbError(`${what}: ${words}`);
+      if (state !== 'done') {
+        throw new VerbError(`${what} is not ready: ${words}\nit stays, and may still be: ${see}`);
+      }
+      if (!asJson) process.stdout.write(`${what}: ${words}\n`);
+      return;
+    }
+    if (words !== told) process.stderr.write(`${what}: ${words}\n`);
+    told = words;
+    await sleep(LOOK_EVERY_MS);
+  }
+}
