@@ -110,6 +110,7 @@ export const memoryClusterStatus = object('What the cluster is.', {
     'Where programs connect that know no clusters: the primary. Only a cluster of one shard has it.',
     endpointFields,
   ),
+  connectionSecretName: text('The Secret with hosts, port, URIs and CA for clients.', reference),
   reachableFrom: text('From where clients can connect, as spec.access and spec.aclName say.', {
     maxLength: 1024,
   }),

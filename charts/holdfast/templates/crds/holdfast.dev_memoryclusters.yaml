@@ -1131,6 +1131,10 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 65535
+                connectionSecretName:
+                  description: The Secret with hosts, port, URIs and CA for clients.
+                  type: string
+                  maxLength: 253
                 reachableFrom:
                   description: From where clients can connect, as spec.access and spec.aclName say.
                   type: string

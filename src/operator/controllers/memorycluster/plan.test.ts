@@ -102,6 +102,7 @@ test('status of a settled cluster', () => {
     ready: '1/1',
     availabilityMode: 'MultiAZ',
     endpoint: { address: 'shop.app.svc.cluster.local', port: 6379 },
+    connectionSecretName: 'shop-connection',
     primaryEndpoint: { address: 'shop-primary.app.svc.cluster.local', port: 6379 },
     reachableFrom: expect.stringMatching('^namespace app only: '),
     acl: { name: 'open-access', appliedRevision: 1, desiredRevision: 1 },

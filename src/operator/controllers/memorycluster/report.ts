@@ -9,7 +9,7 @@ import type {
   ShardStatus,
 } from '#operator/api/memorycluster-status.ts';
 import { replicaSelector, selectorText } from '#operator/resources/manifest.ts';
-import { clientHost } from '#operator/resources/names.ts';
+import { clientHost, connectionSecretName } from '#operator/resources/names.ts';
 import { reachableFrom } from '#operator/resources/policies.ts';
 import { primaryHost } from '#operator/resources/services.ts';
 import { type Member, shardName } from '#operator/topology/members.ts';
@@ -63,6 +63,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...(view.clusterId === '' ? {} : { clusterId: view.clusterId }),
     endpoint: { address: clientHost(context), port: spec.port },
     ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),
+    connectionSecretName: connectionSecretName(context.name),
     reachableFrom: reachableFrom(context),
     ...(intent.waits ? {} : { effective: effective(findings) }),
     availabilityMode: spread.availabilityMode,
