@@ -41,6 +41,18 @@ const restarts = (range: string): string =>
 const diskStillFills = `min by (${MEMBER}) (min_over_time(${room}[15m])) < 0.98 * min by (${MEMBER}) (min_over_time(${room}[15m] offset 15m))`;
 const memoryStillFills = `${limit} - max by (${SHARD}) (max_over_time(${used}[15m])) < 0.98 * (${limit} - max by (${SHARD}) (max_over_time(${used}[15m] offset 15m)))`;
 
+// A snapshot is due after 64 MiB of entries, or half the memory: by amount, never by age. No metric has that, and
+// the bytes of the log may be many times as much, since each sync adds up to 600 of header and padding. So it is
+// bounded from below: by the bytes without those, and for small writes by the 32 bytes that each entry counts at least.
+const snapshotIndex = (offset = ''): string =>
+  `max by (${MEMBER}) (holdfast_snapshot_index${offset})`;
+const unpadded = (range: string): string =>
+  `increase(holdfast_log_append_bytes_total[${range}]) - 600 * increase(holdfast_log_sync_duration_seconds_count[${range}])`;
+const entries = (range: string): string => `increase(holdfast_log_append_entries_total[${range}])`;
+const twiceDue = (range: string, bytes: string): string => `sum by (${MEMBER}) (${bytes})
+    > on (${SHARD}) group_left clamp_min(max by (${SHARD}) (${used}), 128 * 1024 * 1024)
+    and ${snapshotIndex()} == ${snapshotIndex(` offset ${range}`)}`;
+
 export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'HoldfastNoPrimary',
@@ -171,6 +183,36 @@ and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
         'For a cache set `maxmemory-policy` in `parameters`.',
       ],
       leave: 'An import that will end before: the alert ends within a quarter of an hour after it.',
+    },
+  },
+  {
+    name: 'HoldfastSnapshotTooOld',
+    severity: 'warning',
+    for: '1h',
+    expression: `(
+  ${twiceDue('1h', unpadded('1h'))}
+  or ${twiceDue('1d', unpadded('1d'))}
+  or ${twiceDue('1d', `32 * ${entries('1d')}`)}
+)
+and sum by (${MEMBER}) (${entries('30m')}) > 0`,
+    summary: `${MEMBER_NAME} gets no new snapshot while its log grows`,
+    description:
+      'At least {{ $value | humanize1024 }}B were logged since its last one. Nothing is lost, but its disk fills and its next start takes longer. See why: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot',
+    runbook: {
+      means:
+        'A member drops old log only when it has new snapshots on its own disk; these are not backups. One is due after 64 MiB of log, or half the memory in use if that is more. This member has logged twice that within an hour or a day, got none, and is still written to.',
+      look: [
+        '`kubectl logs <pod> | grep snapshot`: `snapshot discarded` has the reason.',
+        '`holdfast_snapshot_index` of the other members: if it stands still on all, look at the primary, which says when snapshots are made.',
+        '`holdfast_log_disk_free_bytes` below `holdfast_snapshot_size_bytes`: there may be no room for the next file.',
+      ],
+      act: [
+        'No room: raise `storage.size` (and `transactionLog.storage.size`, where it is set).',
+        'All members: have the primary hand over, `kubectl holdfast failover <cluster> 0001` with the name of the shard.',
+        'One member: `kubectl holdfast restart <cluster> <member>`. If its disk fails, `kubectl holdfast rebuild <cluster> <member>`.',
+      ],
+      leave:
+        'A member that was away for long and has caught up: it waits for the next snapshot of its shard. The alert ends with that, or half an hour after the last write.',
     },
   },
   {

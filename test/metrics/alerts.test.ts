@@ -11,9 +11,8 @@ import { afterAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { RELEASE_NAMESPACE } from '../../src/alerts/operator.ts';
 import { ALERTS, ruleGroups } from '../../src/alerts/render.ts';
+import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
-
-type Labels = Readonly<Record<string, string>>;
 
 /** Values of promtool: `1x10` is 1 and ten more of it, `0+5x10` rises by 5, `_` is nothing, `stale` the end. */
 type Values = string;
@@ -28,56 +27,9 @@ interface Scenario {
   readonly fires: Readonly<Record<string, readonly string[]>>;
 }
 
-const SYSTEM = 'holdfast-system';
 const HAS_HELM = spawnSync('helm', ['version']).status === 0;
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
-
-const DAY_SECONDS = 86_400;
-const GB = 1e9;
-
-/** A cluster of one shard with one replica and one log member, and the operator's word for it. */
-function healthy(namespace: string): Record<string, { labels: Labels; value: string }> {
-  const shard = { namespace, memorycluster: 'shop', shard: '0001' };
-  const series: Record<string, { labels: Labels; value: string }> = {};
-  const add = (key: string, labels: Labels, value: number | string): void => {
-    series[key] = { labels, value: String(value) };
-  };
-  for (const [member, role] of [
-    ['001', 'primary'],
-    ['002', 'replica'],
-    ['l01', 'log'],
-  ]) {
-    const leads = member === '001' ? 1 : 0;
-    const isData = member === 'l01' ? 0 : 1;
-    const labels = { ...shard, member: `shop-0001-${member}`, instance: `${member}:9121` };
-    add(`role ${member}`, { ...labels, role: 'primary' }, leads);
-    add(`role ${member} ${role}`, { ...labels, role: 'log' }, 1 - isData);
-    add(`lease_valid ${member}`, labels, leads);
-    add(`raft_term ${member}`, labels, 3);
-    add(`voters ${member}`, labels, 3 * leads);
-    add(`voters_in_touch ${member}`, labels, 3 * leads);
-    add(`errors_total ${member}`, { ...labels, code: 'OOM' }, 0);
-    add(`log_room_bytes ${member}`, labels, 10 * GB);
-    add(`log_disk_size_bytes ${member}`, labels, 20 * GB);
-    add(`memory_used_bytes ${member}`, labels, GB * isData);
-    add(`maxmemory_bytes ${member}`, labels, 4 * GB * isData);
-    add(`eviction_enabled ${member}`, labels, 0);
-    add(`info ${member}`, { ...labels, version: '1', member_id: `${member}a` }, 1);
-    add(`snapshot_mismatches_total ${member}`, labels, 0);
-    add(`process_start_time_seconds ${member}`, labels, 100);
-    add(
-      `tls_not_after_timestamp_seconds ${member}`,
-      { ...labels, listener: 'client' },
-      90 * DAY_SECONDS,
-    );
-  }
-  const cluster = { namespace, memorycluster: 'shop' };
-  add('operator_memorycluster_shard_serving', shard, 1);
-  add('operator_memorycluster_backup_healthy', cluster, 1);
-  add('operator_is_leader', { namespace: SYSTEM, pod: namespace }, namespace === 'app' ? 1 : 0);
-  return series;
-}
 
 function inputOf({ series, stepMinutes = 1, fires }: Scenario): object[] {
   const last = Math.max(...Object.keys(fires).map(minutesOf));
@@ -170,6 +122,17 @@ function throughout(first: number, last: number, ...alerts: string[]): Scenario[
 function byMinute(minutes: number, valueAt: (minute: number) => number): Values {
   return Array.from({ length: minutes }, (_, minute) => valueAt(minute)).join(' ');
 }
+
+/** A member logs so much in each step, an entry with each sync, and after `steps` nothing. */
+function logging(member: string, bytes: number, syncs: number, steps = 120): Scenario['series'] {
+  const rising = (by: number): Values => `0+${by}x${steps} ${by * steps}x120`;
+  return {
+    [`log_append_bytes_total ${member}`]: rising(bytes),
+    [`log_append_entries_total ${member}`]: rising(syncs),
+    [`log_sync_duration_seconds_count ${member}`]: rising(syncs),
+  };
+}
+const TOO_OLD = `HoldfastSnapshotTooOld ${SHARD} member=shop-0001-l01`;
 
 const SCENARIOS: readonly Scenario[] = [
   {
@@ -387,6 +350,29 @@ const SCENARIOS: readonly Scenario[] = [
     what: 'MemberUnstable: a new version, and a restart by hand, are none',
     series: { 'process_start_time_seconds 002': '100x5 400x5 700x60' },
     fires: { '12m': [], '25m': [], '1h': [] },
+  },
+  {
+    what: 'SnapshotTooOld: much is logged and no snapshot comes, until one does',
+    stepMinutes: 15,
+    series: { ...logging('l01', GB, 1000), 'snapshot_index l01': '7x12 9x12' },
+    fires: { '1h45m': [], '2h15m': [TOO_OLD], '3h15m': [] },
+  },
+  {
+    what: 'SnapshotTooOld: a log that grows slowly, or by very many small writes, is told after a day',
+    stepMinutes: 15,
+    series: { ...logging('l01', GB / 50, 1000), ...logging('001', 512 * 500_000, 500_000) },
+    fires: { '23h': [], '1d2h': [TOO_OLD, `HoldfastSnapshotTooOld ${SHARD} ${PRIMARY}`] },
+  },
+  {
+    what: 'SnapshotTooOld: not while snapshots come, not for padding, and not when nobody writes any more',
+    stepMinutes: 15,
+    series: {
+      ...logging('001', GB, 1000),
+      'snapshot_index 001': '7+1000x120',
+      ...logging('002', 512 * 100_000, 100_000),
+      ...logging('l01', 10 * GB, 1000, 4),
+    },
+    fires: { '2h': [], '3h': [], '1d1h': [], '1d2h': [] },
   },
   {
     what: 'MemberDiffers: one snapshot is enough, until it is made anew',

@@ -66,6 +66,27 @@ groups:
           summary: The memory of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} is full within 4 hours
           description: "{{ $value | humanize1024 }}B are taken by keys and values, more than ever in the last day. When it is full, writes are refused. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or delete keys."
           runbook: docs/ALERTS.md#holdfastmemoryfullsoon
+      - alert: HoldfastSnapshotTooOld
+        expr: |-
+          (
+            sum by (cluster, namespace, memorycluster, shard, member) (increase(holdfast_log_append_bytes_total[1h]) - 600 * increase(holdfast_log_sync_duration_seconds_count[1h]))
+              > on (cluster, namespace, memorycluster, shard) group_left clamp_min(max by (cluster, namespace, memorycluster, shard) (holdfast_memory_used_bytes), 128 * 1024 * 1024)
+              and max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index) == max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index offset 1h)
+            or sum by (cluster, namespace, memorycluster, shard, member) (increase(holdfast_log_append_bytes_total[1d]) - 600 * increase(holdfast_log_sync_duration_seconds_count[1d]))
+              > on (cluster, namespace, memorycluster, shard) group_left clamp_min(max by (cluster, namespace, memorycluster, shard) (holdfast_memory_used_bytes), 128 * 1024 * 1024)
+              and max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index) == max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index offset 1d)
+            or sum by (cluster, namespace, memorycluster, shard, member) (32 * increase(holdfast_log_append_entries_total[1d]))
+              > on (cluster, namespace, memorycluster, shard) group_left clamp_min(max by (cluster, namespace, memorycluster, shard) (holdfast_memory_used_bytes), 128 * 1024 * 1024)
+              and max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index) == max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_index offset 1d)
+          )
+          and sum by (cluster, namespace, memorycluster, shard, member) (increase(holdfast_log_append_entries_total[30m])) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }} in {{ $labels.namespace }} gets no new snapshot while its log grows"
+          description: "At least {{ $value | humanize1024 }}B were logged since its last one. Nothing is lost, but its disk fills and its next start takes longer. See why: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot"
+          runbook: docs/ALERTS.md#holdfastsnapshottooold
       - alert: HoldfastMemberUnstable
         expr: |-
           (
