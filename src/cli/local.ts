@@ -1,6 +1,8 @@
 /** `holdfast local`: runs the clusters of Kubernetes manifests as processes on this machine until it is interrupted. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LocalCluster, type LocalClusterOptions } from '#operator/local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#operator/local/definition.ts';
+import { canWatch, ManifestWatch, type Saved } from '#operator/local/manifest-watch.ts';
 import { loadManifests, type Manifests, parseManifests } from '#operator/local/manifest.ts';
 import { HIGHEST_PORT, type MemberPorts, portsOf } from '#operator/local/ports.ts';
 import { redisCli } from './redis-cli.ts';
@@ -19,7 +21,8 @@ export const local: Verb = {
   synopsis:
     'local MANIFEST… [--data DIR] [--base-port N] [--once] [--test-commands [--shards N | --plain]]',
   help: `local runs the MemoryClusters of Kubernetes manifests (with their User, ACL, Secret and Snapshot objects) as
-processes on this machine and keeps them running, until Ctrl-C.
+processes on this machine and keeps them running, until Ctrl-C. When a manifest is saved they follow it: in
+shards, replicas, log copies, users and parameters.
 
   MANIFEST         a file in YAML or JSON, a folder of them, or - for standard input
   --data DIR       where everything is kept, also for the next time (default: .data)
@@ -50,6 +53,7 @@ processes on this machine and keeps them running, until Ctrl-C.
       basePort,
       once: once === true,
       testCommands: testCommands === true,
+      watched: canWatch(manifests) ? manifests : [],
     });
   },
 };
@@ -61,9 +65,13 @@ export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
   readonly once: boolean;
   /** Members admit CONFIG and DEBUG. */
   readonly testCommands: boolean;
+  /** Files and folders that the definitions are from, where the clusters are to follow them. */
+  readonly watched?: readonly string[];
 }
 
 const MOST_SHARDS = 100;
+/** Between two looks at the manifests: so long a file has to stay as it is before it counts. */
+const WATCH_MS = 500;
 
 function manifestsOf(
   { shards: given, plain = false, 'test-commands': testCommands }: GivenOptions,
@@ -112,9 +120,10 @@ export async function runClusters(
   definitions: readonly ClusterDefinition[],
   options: RunOptions,
 ): Promise<void> {
-  const { basePort: firstPort, once } = options;
+  const { basePort: firstPort, once, watched = [] } = options;
   const clusters: LocalCluster[] = [];
   const interrupted = untilInterrupted();
+  const over = new AbortController();
   try {
     let basePort = firstPort;
     const beside: MemberPorts[] = [];
@@ -131,10 +140,46 @@ export async function runClusters(
       return;
     }
     console.log('\nRunning until Ctrl-C.');
+    if (watched.length > 0) {
+      void followManifests(clusters, new ManifestWatch(watched, definitions), over.signal);
+    }
     await interrupted;
   } finally {
+    over.abort();
     if (clusters.length > 0) console.log('Stopping…');
     await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+async function followManifests(
+  clusters: readonly LocalCluster[],
+  watch: ManifestWatch,
+  over: AbortSignal,
+): Promise<void> {
+  while (!over.aborted) {
+    const saved = watch.look();
+    if (saved !== null) await follow(clusters, saved);
+    await sleep(WATCH_MS, undefined, { ref: false });
+  }
+}
+
+async function follow(clusters: readonly LocalCluster[], saved: Saved): Promise<void> {
+  if ('problems' in saved) {
+    console.log('The manifests cannot be used as they are now; all goes on as it was:');
+    for (const problem of saved.problems) console.log(`  ${problem}`);
+    return;
+  }
+  for (const cluster of clusters) {
+    const wanted = saved.definitions.find(({ name }) => name === cluster.name);
+    const lines =
+      wanted === undefined
+        ? ['is not in the manifests any more; it goes on as it was until Ctrl-C']
+        : await cluster.follow(wanted);
+    for (const line of lines) console.log(`${cluster.name}: ${line}`);
+  }
+  for (const { name } of saved.definitions) {
+    if (clusters.some((cluster) => cluster.name === name)) continue;
+    console.log(`${name}: is new in the manifests; that needs a new start`);
   }
 }
 

@@ -22,6 +22,7 @@ import { type BackupSource, sourceOf } from './access.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
+import { liveChange } from './live-change.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
 import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
@@ -103,7 +104,7 @@ export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
-  /** In the mode that its members are in. */
+  /** What it goes by: in the mode that its members are in, and without what waits for a new start. */
   #definition: ClusterDefinition;
   #processes: Processes | null = null;
   #reconciler: Reconciler | null = null;
@@ -224,6 +225,20 @@ export class LocalCluster {
     await this.ready();
     if (this.clusterMode && readRecords(this.#files).length === 1) await this.#lookForHiddenKeys();
     this.#watchLater();
+  }
+
+  /**
+   * Goes by a changed manifest from the next look on, as far as a running cluster can; resolves to what that is, in
+   * words. After {@link start}, also while an earlier change is under way.
+   */
+  follow(wanted: ClusterDefinition): Promise<readonly string[]> {
+    return this.#inTurn(() => {
+      const { definition, lines } = liveChange(this.#definition, wanted);
+      this.#definition = definition;
+      this.#processes?.follow(definition);
+      this.#reconciler?.follow(definition);
+      return lines;
+    });
   }
 
   /** Starts those that do not run. */
@@ -409,11 +424,15 @@ export class LocalCluster {
     this.#watchLater(missing.length > 0 ? LOOK_AGAIN_MS : calmMs);
   }
 
-  /** One step for every shard; what is missing. Two callers take turns. */
+  /** One step for every shard; what is missing. */
   #look(): Promise<Progress> {
-    const look = this.#looking.then(() => this.#lookNow());
-    this.#looking = look.catch(() => undefined);
-    return look;
+    return this.#inTurn(() => this.#lookNow());
+  }
+
+  #inTurn<T>(step: () => T | Promise<T>): Promise<T> {
+    const done = this.#looking.then(step);
+    this.#looking = done.catch(() => undefined);
+    return done;
   }
 
   async #lookNow(): Promise<Progress> {

@@ -55,22 +55,51 @@ interface Source {
 
 /** Reads and judges the files. Throws {@link ManifestError} with everything wrong in any of them. */
 export function loadManifests(paths: readonly string[]): Manifests {
-  const collector = new Collector();
-  for (const path of paths) {
+  return judgeManifests(readManifestFiles(paths));
+}
+
+/** What is in a file, or why it cannot be read. */
+export type ManifestFile =
+  | { readonly file: string; readonly bytes: Uint8Array }
+  | { readonly problem: string };
+
+export function readManifestFiles(paths: readonly string[]): readonly ManifestFile[] {
+  return paths.flatMap((path): readonly ManifestFile[] => {
     try {
-      if (path === '-') readDocuments('stdin', readFileSync(0), collector);
-      else for (const file of filesAt(path)) readDocuments(file, readFileSync(file), collector);
+      if (path === '-') return [{ file: 'stdin', bytes: readFileSync(0) }];
+      return filesAt(path).map((file) => ({ file, bytes: readFileSync(file) }));
     } catch (error) {
-      collector.problem(`${path}: ${error instanceof Error ? error.message : String(error)}`);
+      return [{ problem: failureAt(path, error) }];
+    }
+  });
+}
+
+/** As {@link loadManifests}, of files that were read. */
+export function judgeManifests(files: readonly ManifestFile[]): Manifests {
+  const collector = new Collector();
+  for (const read of files) {
+    if ('problem' in read) {
+      collector.problem(read.problem);
+      continue;
+    }
+    try {
+      readDocuments(read.file, read.bytes, collector);
+    } catch (error) {
+      collector.problem(failureAt(read.file, error));
     }
   }
   return collector.finish();
 }
 
+function failureAt(path: string, error: unknown): string {
+  return `${path}: ${error instanceof Error ? error.message : String(error)}`;
+}
+
 /** Of a folder its manifests, as for `kubectl apply -f`. */
 function filesAt(path: string): string[] {
   if (!statSync(path).isDirectory()) return [path];
-  const names = readdirSync(path).filter((name) => /\.(?:json|ya?ml)$/.test(name));
+  // `.#name` is the lock that Emacs keeps beside a file while it is edited
+  const names = readdirSync(path).filter((name) => /^(?!\.#).*\.(?:json|ya?ml)$/.test(name));
   return names.sort().map((name) => join(path, name));
 }
 
@@ -251,6 +280,6 @@ function show(value: unknown): string {
   return text.length > 80 ? `${text.slice(0, 77)}…` : text;
 }
 
-function isRecord(value: unknown): value is Record<string, unknown> {
+export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -39,13 +39,18 @@ export interface ProcessesOptions {
 }
 
 export class Processes {
-  readonly #options: ProcessesOptions;
+  #options: ProcessesOptions;
   readonly #running = new Map<string, RunningMember>();
   /** By member, the process that was last seen to have an identity on its disk. */
   readonly #seen = new Map<string, number>();
 
   constructor(options: ProcessesOptions) {
     this.#options = options;
+  }
+
+  /** For members that are started or dismissed from now on. */
+  follow(definition: ClusterDefinition): void {
+    this.#options = { ...this.#options, definition };
   }
 
   /** By name. */

@@ -108,7 +108,7 @@ export class BlockedError extends Error {
 const CHANGES = { 'add-learner': 'learns', promote: 'votes', remove: 'removed' } as const;
 
 export class Reconciler {
-  readonly #options: ReconcilerOptions;
+  #options: ReconcilerOptions;
   /** memberIds that members of a name were last seen with. */
   readonly #memberIds = new Map<string, string>();
   /** What each memberId was told of the others. */
@@ -128,6 +128,11 @@ export class Reconciler {
       client: (name) => this.#client(name),
       tell: (message) => onEvent({ type: 'recovery', message }),
     });
+  }
+
+  /** Not between a {@link look} and its {@link advance}. */
+  follow(definition: ClusterDefinition): void {
+    this.#options = { ...this.#options, definition };
   }
 
   /** What the members of a shard say; of all shards when none is named. */

@@ -1,13 +1,13 @@
-/** A cluster whose manifest asks for other shards and replicas at its next start, while a client counts. */
+/** A cluster whose manifest asks for other shards and replicas: at its next start, or while a client counts. */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
-import { LocalCluster } from './cluster.ts';
+import { type ClusterEvent, LocalCluster } from './cluster.ts';
 import { defineClusters } from './definition.ts';
 import { clusterFiles, readJson } from './files.ts';
 import { parseManifests } from './manifest.ts';
@@ -37,9 +37,16 @@ function manifest(numShards: number, numReplicasPerShard: number, reclaimPolicy 
   return JSON.stringify({ apiVersion: 'holdfast.dev/v1alpha1', kind, metadata, spec });
 }
 
-async function start(text: string, basePort: number): Promise<LocalCluster> {
-  const [definition] = defineClusters(parseManifests('test', text));
-  const shop = new LocalCluster({ definition, directory, basePort });
+function defined(text: string) {
+  return defineClusters(parseManifests('test', text))[0];
+}
+
+async function start(
+  text: string,
+  basePort: number,
+  onEvent: (event: ClusterEvent) => void = () => {},
+) {
+  const shop = new LocalCluster({ definition: defined(text), directory, basePort, onEvent });
   cleanUp.push(() => shop.stop());
   await shop.start();
   return shop;
@@ -66,26 +73,43 @@ function count(port: number) {
   return { client, acknowledged, stop: () => (over.abort(), counting) };
 }
 
-/** Runs the command line until it says `until`, and kills it. */
-async function runAndKill(text: string, basePort: number, until: string): Promise<void> {
+/** Runs the command line on a file, which is saved as editors do it. */
+function run(text: string, basePort: number) {
   const file = join(directory, 'shop.json');
   writeFileSync(file, text);
   const args = [CLI, 'local', file, '--data', directory, '--base-port', String(basePort)];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = new Promise((resolve) => child.once('exit', resolve));
-  for await (const line of createInterface(child.stdout)) {
-    if (line.includes(until)) break;
-  }
-  child.kill('SIGKILL');
-  await ended;
-  // members notice it, and end
+  cleanUp.push(() => child.kill('SIGKILL'));
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return {
+    save(next: string): void {
+      writeFileSync(`${file}~`, next);
+      renameSync(`${file}~`, file);
+    },
+    async says(words: string): Promise<void> {
+      for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+        if (line.value.includes(words)) return;
+      }
+      throw new Error(`it has ended without saying "${words}"`);
+    },
+    async kill(): Promise<void> {
+      child.kill('SIGKILL');
+      await ended;
+      await membersEnded();
+    },
+  };
+}
+
+/** They notice that who started them is gone. */
+async function membersEnded(): Promise<void> {
   const { ports } = readJson(clusterFiles(directory, 'shop').state) as ClusterState;
   for (const port of portsOf(Object.values(ports))) {
     while (!(await isFree(port))) await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }
 
-test('a shard that is added takes half of the bytes, not of the slots', {
+test('a shard that is added at the next start takes half of the bytes, not of the slots', {
   timeout: 120_000,
 }, async () => {
   const [{ client: basePort }] = await choosePorts(['data', 'data'], 0);
@@ -115,22 +139,32 @@ test('a shard that is added takes half of the bytes, not of the slots', {
 
 test('shards and replicas come and go, and no count is lost', { timeout: 300_000 }, async () => {
   const [{ client: basePort }] = await choosePorts(['data', 'data', 'data'], 0);
-  const first = await start(manifest(1, 0), basePort);
-  const [{ port }] = first.endpoints;
-  const counter = count(port);
-  await first.stop();
+  const local = run(manifest(1, 0), basePort);
+  await local.says('Running until');
+  const counter = count(basePort);
+  local.save(manifest(3, 0).slice(0, -9));
+  await local.says('all goes on as it was');
+  local.save(manifest(3, 0));
+  await local.says('shop: follows its manifest: numShards');
+  await local.says('have yet to go to other shards');
+  await local.kill();
 
-  await runAndKill(manifest(3, 0), basePort, 'have yet to go to other shards');
-  const second = await start(manifest(3, 0), basePort);
-  await second.settled();
-  expect(second.endpoints[0].port).toBe(port);
-  expect(second.endpoints).toHaveLength(3);
-  expect((await second.statusOf('shop-0003-001')).slots).not.toEqual([]);
-  await second.stop();
+  let moving = Promise.withResolvers<void>();
+  const shop = await start(manifest(3, 0), basePort, (event) => {
+    if (event.type === 'resharding' && event.slotsToGo > 0) moving.resolve();
+  });
+  await shop.settled();
+  expect(shop.endpoints[0].port).toBe(basePort);
+  expect(shop.endpoints).toHaveLength(3);
+  expect((await shop.statusOf('shop-0003-001')).slots).not.toEqual([]);
 
-  const third = await start(manifest(2, 1), basePort);
-  await third.settled();
-  expect(third.members().map(({ name }) => name)).toEqual([
+  // Taken back before the look that could find a shard empty: 0002 stays.
+  moving = Promise.withResolvers();
+  await shop.follow(defined(manifest(1, 0)));
+  await moving.promise;
+  await shop.follow(defined(manifest(2, 1)));
+  await shop.settled();
+  expect(shop.members().map(({ name }) => name)).toEqual([
     'shop-0001-001',
     'shop-0001-002',
     'shop-0001-l01',
@@ -140,11 +174,10 @@ test('shards and replicas come and go, and no count is lost', { timeout: 300_000
   ]);
   expect(existsSync(join(directory, 'shop', 'shop-0003-001', 'data'))).toBe(false);
   expect(readdirSync(join(directory, 'shop', 'shop-0003-001'))).toContain('data.1');
-  await third.stop();
 
-  const fourth = await start(manifest(2, 0, 'Delete'), basePort);
-  await fourth.settled();
-  expect(fourth.endpoints).toHaveLength(2);
+  await shop.follow(defined(manifest(2, 0, 'Delete')));
+  await shop.settled();
+  expect(shop.endpoints).toHaveLength(2);
   expect(existsSync(join(directory, 'shop', 'shop-0002-002'))).toBe(false);
   await counter.stop();
   for (let i = 0; i < COUNTERS; i++) {
