@@ -171,9 +171,13 @@ export class Core {
     }
   }
 
-  /** Lets go of entries in memory that are over the limit. */
+  /** Lets go of entries in memory that are over the limit, or that all have. */
   trimLog(): void {
-    this.log.trim(this.durability.durableIndex, this.appliedIndex);
+    let spreadIndex = this.log.lastIndex;
+    if (this.leadership !== null) {
+      for (const { match } of this.leadership.followers) spreadIndex = Math.min(spreadIndex, match);
+    }
+    this.log.trim(this.durability.durableIndex, this.appliedIndex, spreadIndex);
   }
 
   /** Everything gives way to a snapshot: the log is empty and begins after it. */

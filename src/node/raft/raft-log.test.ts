@@ -53,7 +53,7 @@ class Twin {
         this.handedOut.push({ ...rest, payload: payload.slice() });
         this.#handedOutTo = rest.index;
       }
-      log.trim(model.length, this.#handedOutTo);
+      log.trim(model.length, this.#handedOutTo, 0);
     } else if (dice === 8) {
       log.compact(random.below(this.#handedOutTo + 1));
     } else if (dice === 9 && random.chance(0.1)) {
@@ -124,16 +124,31 @@ test('memory keeps what is not on disk or not applied, and else up to three quar
     log.append(entry(index, 1));
     disk.entries.push(entry(index, 1));
   }
-  log.trim(10, 8);
+  log.trim(10, 8, 0);
   expect(log.cachedBytes).toBe(330);
   log.commitTo(8);
   expect(log.takeCommitted(1e9).length).toBe(8);
-  log.trim(4, 8);
+  log.trim(4, 8, 0);
   expect(log.cachedBytes).toBe(6 * 33);
-  log.trim(10, 5);
+  log.trim(10, 5, 0);
   expect(log.cachedBytes).toBe(5 * 33);
-  log.trim(10, 8);
+  log.trim(10, 8, 0);
   expect(log.cachedBytes).toBe(66);
+});
+
+test('of entries that no follower lacks memory keeps a sixty-fourth of its limit', () => {
+  const { log, disk } = emptyLog(64 * 66);
+  for (let index = 1; index <= 10; index++) {
+    log.append(entry(index, 1));
+    disk.entries.push(entry(index, 1));
+  }
+  log.commitTo(10);
+  log.takeCommitted(1e9);
+  log.trim(10, 10, 3);
+  expect(log.cachedBytes).toBe(7 * 33);
+  log.trim(10, 10, 10);
+  expect(log.cachedBytes).toBe(2 * 33);
+  expect(log.slice(1, 11, 1e9)[0]).toEqual(entry(1, 1));
 });
 
 test('what is cut off keeps its bytes: it may be on its way to the disk', () => {
@@ -147,7 +162,7 @@ test('what is cut off keeps its bytes: it may be on its way to the disk', () => 
     append(index, 3);
     log.commitTo(index);
     log.takeCommitted(1e9);
-    log.trim(index, index);
+    log.trim(index, index, 0);
   }
   expect(dropped.payload).toEqual(new Uint8Array(30).fill(2));
 });

@@ -11,10 +11,12 @@
 import { invariant } from '#base/invariant.ts';
 import { type Entry, entryBytes } from './entry.ts';
 import type { LogReader, Recovered } from './options.ts';
-import { PayloadRing } from './payload-ring.ts';
+import { PayloadPool } from './payload-pool.ts';
 
-/** How much of the limit is filled with entries that nobody may ask for any more. */
+/** How much of the limit is filled with entries that only a follower lacks. */
 const KEPT_PART = 0.75;
+/** The same with those that nobody is known to lack: after an election some follower may be a little behind. */
+const SPARE_PART = 1 / 64;
 
 /** Stands for a trimmed entry until the array is cut, so that nothing of it is kept. */
 const FORGOTTEN: Entry = { index: 0, term: 0, kind: 0, payload: new Uint8Array(0) };
@@ -35,7 +37,7 @@ export class RaftLog {
   #cacheHead = 0;
   #cacheFrom: number;
   #cachedBytes = 0;
-  #payloads: PayloadRing;
+  #payloads: PayloadPool;
   /** The last slice of the cache: followers in step with each other share it. */
   #slice: readonly Entry[] = [];
   #sliceTo = 0;
@@ -48,7 +50,7 @@ export class RaftLog {
     this.#termBefore = recovered.termBefore;
     this.#reader = reader;
     this.#maxCachedBytes = maxCachedBytes;
-    this.#payloads = new PayloadRing(maxCachedBytes);
+    this.#payloads = new PayloadPool(maxCachedBytes);
     this.#runs = [...terms];
     this.#lastIndex = lastIndex;
     this.#commitIndex = Math.max(covered, Math.min(recovered.hardState.commit, lastIndex));
@@ -140,7 +142,7 @@ export class RaftLog {
       return;
     }
     this.#slice = [];
-    this.#payloads = new PayloadRing(this.#maxCachedBytes);
+    this.#payloads = new PayloadPool(this.#maxCachedBytes);
     const keep = this.#cacheHead + (from - this.#cacheFrom);
     for (let i = keep; i < this.#cache.length; i++) this.#cachedBytes -= entryBytes(this.#cache[i]);
     this.#cache.length = keep;
@@ -232,13 +234,14 @@ export class RaftLog {
 
   /**
    * Forgets the oldest entries in memory, down to a part of the limit so that new ones find room, among those
-   * on disk and applied.
+   * on disk and applied. Of those up to `spreadIndex`, which no follower is known to lack, it keeps few.
    */
-  trim(durableIndex: number, appliedIndex: number): void {
+  trim(durableIndex: number, appliedIndex: number, spreadIndex: number): void {
     const last = Math.min(durableIndex, appliedIndex, this.#handedOut);
-    const wanted = this.#maxCachedBytes * KEPT_PART;
     const cache = this.#cache;
-    while (this.#cachedBytes > wanted && this.#cacheFrom <= last) {
+    while (this.#cacheFrom <= last) {
+      const part = this.#cacheFrom <= spreadIndex ? SPARE_PART : KEPT_PART;
+      if (this.#cachedBytes <= this.#maxCachedBytes * part) break;
       const entry = cache[this.#cacheHead];
       this.#cachedBytes -= entryBytes(entry);
       this.#payloads.free(entry.payload);
@@ -256,7 +259,7 @@ export class RaftLog {
   #forgetCache(from: number): void {
     this.#slice = [];
     // What is dropped may still be on its way to the disk: its memory is left alone.
-    this.#payloads = new PayloadRing(this.#maxCachedBytes);
+    this.#payloads = new PayloadPool(this.#maxCachedBytes);
     this.#cache.length = 0;
     this.#cacheHead = 0;
     this.#cacheFrom = from;
