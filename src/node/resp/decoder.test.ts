@@ -207,9 +207,11 @@ test('input that was not asked for is kept by hold() and goes before what is fed
   expect(decoder.next()).toBe('more');
 });
 
+function bulk(...words: readonly string[]): string {
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+}
+
 test('looking ahead finds the first keys of what has arrived whole, and consumes nothing', () => {
-  const bulk = (...words: readonly string[]): string =>
-    `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
   const commands = [
     ['SET', 'a', '1'],
     ['PING'],
@@ -289,4 +291,33 @@ test('of the longest argument its beginning can be made a string', () => {
   args.push(0, 2 ** 29);
   expect(args.text(0)).toHaveLength(2 ** 20);
   expect(args.latin1(0)).toHaveLength(2 ** 20);
+});
+
+test('what one decoder has read ahead is given by no other, and not after its input has moved', () => {
+  const keys = new Arguments();
+  const [one, other] = ['one', 'other'].map((name) => {
+    const decoder = new RequestDecoder();
+    const input = fromLatin1([1, 2, 3].map((at) => bulk('GET', `${name}${at}`)).join(''));
+    decoder.feed(input, 0, input.length);
+    decoder.firstKeysAhead(keys, 16);
+    return { decoder, input };
+  });
+  const nextKey = ({ decoder }: typeof one): string =>
+    decoder.next() === 'command' ? decoder.args.latin1(1) : '';
+  expect([one, other].map(nextKey)).toEqual(['one1', 'other1']);
+  one.decoder.firstKeysAhead(keys, 16);
+  expect(nextKey(one)).toBe('one2');
+  one.decoder.hold();
+  one.input.fill(0);
+  expect([one, one, other].map(nextKey)).toEqual(['one3', '', 'other2']);
+});
+
+test('limits that change hold for commands that were read ahead', () => {
+  const decoder = new RequestDecoder();
+  const input = fromLatin1(bulk('RESET') + bulk('SET', 'k', 'v'.repeat(20_000)));
+  decoder.feed(input, 0, input.length);
+  decoder.firstKeysAhead(new Arguments(), 16);
+  expect(decoder.next()).toBe('command');
+  decoder.setLimits(DEFAULT_DECODER_LIMITS, false);
+  expect(decoder.next()).toBe('error');
 });

@@ -59,8 +59,21 @@ const QUICK_BULK_BYTES = 1_000_000;
 
 /** Instead of where a command ends. */
 const NONE_QUICK = -1;
-/** What is looked at ahead, one command after the other. */
-const aheadArgs = new Arguments();
+/** Most commands that the quick pass reads in one go. */
+const MOST_AHEAD = 16;
+/** Words of a command that was read: where it ends, how many arguments it has, and where each starts and ends. */
+const END = 0;
+const COUNT = 1;
+const RANGES = 2;
+/** The commands that the quick pass has read last, of whichever decoder: `words[next, length)`. */
+const ahead = {
+  words: new Int32Array(MOST_AHEAD * (RANGES + 2 * QUICK_ARGUMENTS)),
+  length: 0,
+  /** Where the next one stands. */
+  next: 0,
+  /** Whose input they are, from its #at on. */
+  owner: null as RequestDecoder | null,
+};
 
 /** A buffer larger than this is not kept for the little that is left after a large request. */
 const ROOMY_BYTES = 1024 * 1024;
@@ -105,6 +118,7 @@ export class RequestDecoder {
   setLimits(limits: DecoderLimits, authenticated: boolean): void {
     this.#limits = limits;
     this.#authenticated = authenticated;
+    ahead.owner = null;
     const most = authenticated ? QUICK_ARGUMENTS : UNAUTHENTICATED_ARGUMENTS;
     const mostBytes = authenticated ? QUICK_BULK_BYTES : UNAUTHENTICATED_BULK_BYTES;
     this.#quickArguments = Math.min(most, limits.argumentCount);
@@ -134,6 +148,7 @@ export class RequestDecoder {
   /** Takes bytes[start, end) as the next input. */
   feed(bytes: Uint8Array, start: number, end: number): void {
     if (this.error !== '') return;
+    ahead.owner = null;
     if (this.#end > this.#commandStart) {
       this.hold();
       this.#append(bytes, start, end);
@@ -156,6 +171,7 @@ export class RequestDecoder {
   #keep(): void {
     const start = this.#commandStart;
     const own = this.#source.slice(start, this.#end);
+    ahead.owner = null;
     discardLarge(this.#own);
     this.#own = own;
     this.#source = own;
@@ -180,37 +196,60 @@ export class RequestDecoder {
 
   /** Reads on. 'command': {@link args} hold one. 'more': input is used up. 'error': see {@link error}. */
   next(): Decoded {
-    // what the careful way has begun it must end, or it would remember of one command for another
-    if (this.#missing > 0 || this.#searched > 0) return this.#careful();
-    const end = this.#quick(this.#at, this.args);
-    if (end === NONE_QUICK) return this.#careful();
-    this.#at = end;
-    this.#commandStart = end;
+    const isRead = ahead.owner === this && ahead.next < ahead.length;
+    if (!isRead && !this.#readAhead(1)) return this.#careful();
+    const { words } = ahead;
+    const at = ahead.next;
+    const count = words[at + COUNT];
+    const ranges = this.args.prepare(this.#source, count);
+    for (let i = 0; i < count * 2; i++) ranges[i] = words[at + RANGES + i];
+    ahead.next = at + RANGES + count * 2;
+    this.#at = words[at + END];
+    this.#commandStart = this.#at;
     return 'command';
   }
 
   /**
-   * Puts what is probably the first key of each of the next commands into `into`, at most `most`, as far as they have
-   * arrived whole and are short. Nothing is consumed; it is valid until the next call of {@link next}.
+   * Puts what is probably the first key of each of the next commands into `into`, at most `most` and at most 16, as far
+   * as they have arrived whole and are short. Nothing is consumed, and {@link next} need not read them again; `into` is
+   * valid until that is called.
    */
   firstKeysAhead(into: Arguments, most: number): void {
-    into.reset(this.#source);
-    let at = this.#missing === 0 ? this.#quick(this.#at, aheadArgs) : NONE_QUICK;
-    for (let left = most; at !== NONE_QUICK; at = this.#quick(at, aheadArgs)) {
-      if (aheadArgs.count > 1) {
-        const key = firstKeyOf(aheadArgs);
-        into.push(aheadArgs.start(key), aheadArgs.end(key));
+    const source = this.#source;
+    into.reset(source);
+    if (!this.#readAhead(Math.min(most, MOST_AHEAD))) return;
+    const { words, length } = ahead;
+    for (let at = 0; at < length; ) {
+      const count = words[at + COUNT];
+      if (count > 1) {
+        const key = at + RANGES + 2 * firstKeyOf(source, words[at + RANGES], count);
+        into.push(words[key], words[key + 1]);
       }
-      if (--left === 0) break;
+      at += RANGES + count * 2;
     }
-    aheadArgs.reset(NONE);
+  }
+
+  /** The quick pass over at most `most` commands; false when it cannot take the first. */
+  #readAhead(most: number): boolean {
+    // what the careful way has begun it must end, or it would remember of one command for another
+    if (this.#missing > 0 || this.#searched > 0) return false;
+    let length = 0;
+    for (let at = this.#at, left = most; left > 0; left--) {
+      at = this.#quick(at, length);
+      if (at === NONE_QUICK) break;
+      length += RANGES + ahead.words[length + COUNT] * 2;
+    }
+    ahead.length = length;
+    ahead.owner = this;
+    ahead.next = 0;
+    return length > 0;
   }
 
   /**
-   * Reads a whole array of bulks whose numbers are short and well-formed, from `from` into `args`; where it ends, or
-   * {@link NONE_QUICK} when what follows is anything else.
+   * Reads a whole array of bulks whose numbers are short and well-formed, from `from` into the words at `to`; where it
+   * ends, or {@link NONE_QUICK} when what follows is anything else.
    */
-  #quick(from: number, args: Arguments): number {
+  #quick(from: number, to: number): number {
     const source = this.#source;
     const end = this.#end;
     let at = from;
@@ -227,8 +266,8 @@ export class RequestDecoder {
     at += 2;
     if (count > this.#quickArguments) return NONE_QUICK;
     const mostBytes = this.#quickBulkBytes;
-    const ranges = args.prepare(source, count);
-    for (let i = 0; i < count * 2; i += 2) {
+    const { words } = ahead;
+    for (let i = to + RANGES, last = i + count * 2; i < last; i += 2) {
       if (end - at < 4 || source[at] !== DOLLAR) return NONE_QUICK;
       let length = source[at + 1] - ZERO;
       if (length < 0 || length > 9) return NONE_QUICK;
@@ -246,10 +285,12 @@ export class RequestDecoder {
       at += 2;
       const stop = at + length;
       if (stop + 2 > end) return NONE_QUICK;
-      ranges[i] = at;
-      ranges[i + 1] = stop;
+      words[i] = at;
+      words[i + 1] = stop;
       at = stop + 2;
     }
+    words[to + END] = at;
+    words[to + COUNT] = count;
     return at;
   }
 
@@ -380,6 +421,7 @@ export class RequestDecoder {
 
   #fail(error: string): 'error' {
     this.error = error;
+    ahead.owner = null;
     this.#missing = 0;
     this.#searched = 0;
     this.#at = this.#end;
@@ -446,9 +488,8 @@ export class RequestDecoder {
 }
 
 /** Which argument is probably the first key: the fourth of EVAL, FCALL and their variants, else the second. */
-function firstKeyOf(args: Arguments): number {
-  if (args.count <= SCRIPT_KEY) return 1;
-  const at = args.start(0);
-  const begun = ((args.bytes[at] << 8) | args.bytes[at + 1]) & CAPITALS;
+function firstKeyOf(bytes: Uint8Array, nameAt: number, count: number): number {
+  if (count <= SCRIPT_KEY) return 1;
+  const begun = ((bytes[nameAt] << 8) | bytes[nameAt + 1]) & CAPITALS;
   return begun === EV || begun === FC ? SCRIPT_KEY : 1;
 }
