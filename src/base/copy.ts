@@ -54,14 +54,19 @@ export function sameBytes(
   bStart: number,
   count: number,
 ): boolean {
-  const whole = count & ~3;
-  for (let i = 0; i < whole; i += 4) {
-    if (aView.getInt32(aStart + i, true) !== bView.getInt32(bStart + i, true)) return false;
+  if (count < 4) {
+    for (let i = 0; i < count; i++) {
+      if (aView.getInt8(aStart + i) !== bView.getInt8(bStart + i)) return false;
+    }
+    return true;
   }
-  for (let i = whole; i < count; i++) {
-    if (aView.getInt8(aStart + i) !== bView.getInt8(bStart + i)) return false;
+  // as in copyBytes, the last four stand for whatever the steps leave
+  const last = count - 4;
+  for (let i = 0; i < last; i += 4) {
+    const word = aView.getInt32((aStart + i) | 0, true);
+    if (word !== bView.getInt32((bStart + i) | 0, true)) return false;
   }
-  return true;
+  return aView.getInt32((aStart + last) | 0, true) === bView.getInt32((bStart + last) | 0, true);
 }
 
 /**

@@ -168,9 +168,19 @@ export class Table {
    */
   findAhead(places: Int32Array, hashes: Int32Array, count: number): number {
     for (let i = 0; i < count; i++) places[i] = this.#segments.find(places[i], hashes[i]);
-    const seen = this.#arena.touch(places, count);
+    let seen = this.#arena.touch(places, count);
+    // a search branches on what it reads, and a wrong guess would end the overlap
+    for (let i = 0; i < count; i++) seen ^= this.#atHome(places[i], hashes[i]);
     for (let i = 0; i < count; i++) places[i] = this.#firstOf(places[i], hashes[i]);
     return seen;
+  }
+
+  /** What stands in the slot where a search for this hash begins. */
+  #atHome(segment: number, hash: number): number {
+    if (segment === 0) return 0;
+    const words = this.#words[segment >>> CHUNK_SHIFT];
+    const at = (segment & UNIT_MASK) << 1;
+    return words[at + ((hash & ((1 << (words[at + 1] & SLOTS_MASK)) - 1)) << 1)];
   }
 
   /** The first entry with this hash in a segment; 0 when there is none. */

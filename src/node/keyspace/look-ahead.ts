@@ -20,6 +20,8 @@ const LONGEST_KEY = 256;
 /** A line of the cache, in words; how many of them of a collection are read. */
 const LINE_WORDS = 16;
 const COLLECTION_LINES = 3;
+/** Of a string: from there on the processor sees by itself that it is read from front to back. */
+const STRING_LINES = 4;
 const NONE: Uint8Array = new Uint8Array(0);
 
 export class LookAhead {
@@ -97,7 +99,7 @@ export class LookAhead {
     return i < this.#count && this.#starts[i] === start && this.#ends[i] === end ? i : -1;
   }
 
-  /** Reads the head of a record and the end of its value. */
+  /** Reads the beginning of a record and the end of its value. */
   #readRecord(record: number): number {
     if (record === 0) return 0;
     const chunk = record >>> CHUNK_SHIFT;
@@ -107,7 +109,11 @@ export class LookAhead {
     if ((words[at] & TYPE_MASK) !== TYPE_STRING) {
       return this.#readCollection(this.#arena.views[chunk].getInt32(valueAt, true));
     }
-    return this.#arena.bytes[chunk][valueAt + words[at + 3] - 1];
+    const last = (valueAt + words[at + 3] - 1) >> 2;
+    const end = Math.min(last, at + STRING_LINES * LINE_WORDS);
+    let seen = words[last];
+    for (let i = at + LINE_WORDS; i < end; i += LINE_WORDS) seen ^= words[i];
+    return seen;
   }
 
   /** Reads the beginning of a collection: of a small one, all. */
