@@ -129,10 +129,9 @@ function lengthOfRun(bytes: Uint8Array, at: number, end: number): number {
   return (((first & 63) << 8) | (at + 1 < end ? bytes[at + 1] : 0)) + 1;
 }
 
-/** By the first byte of a run: twice its length without what a second byte adds, and 1 more if it has one. */
-const SHAPES = Int32Array.from(
-  { length: 256 },
-  (_, first) => 2 * lengthOfRun(Uint8Array.of(first), 0, 1) + sizeOfRun(first) - 1,
+/** By the first byte of a run: its length without what a second byte adds. */
+const LENGTHS = Int32Array.from({ length: 256 }, (_, first) =>
+  lengthOfRun(Uint8Array.of(first), 0, 1),
 );
 
 /** `HYLL`, sparse, a count of 0 that is right, and one run of zeros. */
@@ -224,9 +223,10 @@ export class Registers {
     let count = 0;
     while (at < end) {
       // without a branch on the kind of run, which no processor can foresee
-      const shape = SHAPES[bytes[at]];
-      const isLong = shape & 1;
-      count = (shape >> 1) + ((at + 1 < end ? bytes[at + 1] : 0) & -isLong);
+      const byte = bytes[at];
+      // nor by a table: the next run would wait for that
+      const isLong = (((byte >> 6) ^ 1) - 1) >>> 31;
+      count = LENGTHS[byte] + ((at + 1 < end ? bytes[at + 1] : 0) & -isLong);
       if (register < first + count) break;
       previous = at;
       first += count;
