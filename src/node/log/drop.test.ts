@@ -248,8 +248,23 @@ test('a torn batch in a recycled segment is cut, and a damaged one below a mark 
   expect(() => open(damaged)).toThrow(expect.objectContaining({ code: 'LOG_CORRUPT', file }));
 });
 
-test('at most two dropped segments wait, also after opening again; one of another length is removed', async () => {
+test.each([
+  { segments: 20, waiting: 2 },
+  { segments: 80, waiting: 5 },
+  { segments: 1000, waiting: 8 },
+])('on a disk for $segments segments $waiting dropped ones wait', async ({ segments, waiting }) => {
   const disk = new SimulatedDisk();
+  disk.capacityBytes = segments * SEGMENT_BYTES;
+  const { log } = open(disk);
+  await append(log, 1, 70);
+  log.dropBefore(70);
+  await settle();
+  expect(segmentsOf(disk).filter((name) => name.startsWith('spare'))).toHaveLength(waiting);
+});
+
+test('dropped segments are used again after opening, too; one of another length is removed', async () => {
+  const disk = new SimulatedDisk();
+  disk.capacityBytes = 32 * SEGMENT_BYTES;
   const { log } = open(disk);
   await append(log, 1, 60);
   log.dropBefore(60);
@@ -287,6 +302,7 @@ test('dropping segments on a full disk makes room, and nothing is kept that coul
 
 test('a table of open files that is full puts the dropping off; an error of the disk is the end', async () => {
   const disk = new SimulatedDisk();
+  disk.capacityBytes = 32 * SEGMENT_BYTES;
   const { log, failures } = open(disk);
   await append(log, 1, 30);
   await settle();

@@ -165,7 +165,7 @@ test('a plaintext segment that waited to be used again is not, once there is a k
   await first.snapshots.close();
   await first.log.close();
   const spares = (): string[] => disk.list('/log').filter((name) => name.startsWith('spare'));
-  expect(spares()).toHaveLength(2);
+  expect(spares()).toHaveLength(3);
   const second = open(disk, A);
   expect(spares()).toEqual([]);
   await append(second.log, 61, 120, 4000);

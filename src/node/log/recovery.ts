@@ -41,7 +41,7 @@ import {
   segmentPath,
   TEMPORARY_SUFFIX,
 } from './segment.ts';
-import { MAX_SPARES } from './segment-supply.ts';
+import { LEAST_SPARES } from './segment-supply.ts';
 
 const WINDOW_BYTES = 1 << 20;
 /** Room for appends in the segment that recovery makes, until a full-sized one is ready. */
@@ -101,7 +101,7 @@ export function listSegments(files: Files, directory: string): Listing {
 /** Those of `spares` that can be used again; the others are removed. */
 export function usableSpares(place: SegmentPlace, spares: readonly string[]): string[] {
   return spares.filter((name, i) => {
-    const usable = i < MAX_SPARES && isUsable(place, name);
+    const usable = i < LEAST_SPARES && isUsable(place, name);
     if (!usable) place.files.remove(name);
     return usable;
   });

@@ -18,8 +18,13 @@ import {
   sparePath,
 } from './segment.ts';
 
-/** Dropped segments that are kept to be used again. */
-export const MAX_SPARES = 2;
+/**
+ * Dropped segments that are kept to be used again. A snapshot after a rest drops eight at once, and a new one has to be
+ * written twice: so that many stay where they are a small part of the disk.
+ */
+export const LEAST_SPARES = 2;
+const MOST_SPARES = 8;
+const SPARE_SHARE = 1 / 16;
 
 export interface SupplyOptions extends SegmentPlace {
   /** Bytes that must stay free on the disk. */
@@ -192,8 +197,9 @@ export class SegmentSupply {
 
   /** How many dropped segments are worth keeping: on a full disk only one that is waited for. */
   get #sparesWanted(): number {
-    if (!this.#short) return MAX_SPARES;
-    return this.#next === null ? 1 : 0;
+    if (this.#short) return this.#next === null ? 1 : 0;
+    const share = Math.floor((SPARE_SHARE * this.space.totalBytes) / this.#options.segmentBytes);
+    return Math.max(LEAST_SPARES, Math.min(MOST_SPARES, share));
   }
 
   #goOnRetiring(): void {
