@@ -17,7 +17,11 @@ const LOOK_MS = 5;
 const LONGEST_WAIT_MS = 600_000;
 const NAMES = ['latency', 'restart', 'rejoin'];
 /** One after the other, as long as there are writes. */
-const ALWAYS = { snapshotLogBytes: 8 << 20, snapshotLogPercent: 0 } as const;
+const ALWAYS = {
+  snapshotLogBytes: 8 << 20,
+  snapshotLogPercent: 0,
+  snapshotRestPercent: 0,
+} as const;
 /** After the fill and the writes that are measured there is none. */
 const NEVER = { snapshotLogBytes: 64 * 2 ** 30, snapshotLogPercent: 0 } as const;
 

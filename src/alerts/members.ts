@@ -200,7 +200,7 @@ and sum by (${MEMBER}) (${entries('30m')}) > 0`,
       'At least {{ $value | humanize1024 }}B were logged since its last one. Nothing is lost, but its disk fills and its next start takes longer. See why: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot',
     runbook: {
       means:
-        'A member drops old log only when it has new snapshots on its own disk; these are not backups. One is due after 64 MiB of log, or half the memory in use if that is more. This member has logged twice that within an hour or a day, got none, and is still written to.',
+        'A member drops old log only when it has new snapshots on its own disk; these are not backups. One is due after 64 MiB of log, or half the memory in use if that is more; fast writers put it off by some seconds. This member has logged twice that within an hour or a day, got none, and is still written to.',
       look: [
         '`kubectl logs <pod> | grep snapshot`: `snapshot discarded` has the reason.',
         '`holdfast_snapshot_index` of the other members: if it stands still on all, look at the primary, which says when snapshots are made.',

@@ -63,6 +63,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     diskStallMs: one(random, [150, 1000]),
     // many snapshots, so that whoever was away for a moment is sent one
     snapshotLogBytes: one(random, [1 << 30, 1000, 3000, 10_000]),
+    snapshotRestPercent: seed % 6 === 5 ? 400 : 0,
   };
   const wallJumps = random.chance(0.3);
   const kinds = one(random, KINDS);

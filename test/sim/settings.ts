@@ -17,6 +17,7 @@ export const LIMITS: MemberLimits = {
   maxmemoryBytes: 0,
   snapshotLogBytes: 1 << 30,
   snapshotLogPercent: 0,
+  snapshotRestPercent: 0,
 };
 
 export const SESSION_LIMITS: SessionLimits = {

@@ -49,6 +49,48 @@ test('every voter keeps two files, and the log after the older', () => {
   expectLevel(shard);
 });
 
+/** A shard that has just made a snapshot, and would rest for some seconds; `made` says whether there is a later one. */
+function restingShard(seed: number): {
+  shard: SimShard;
+  client: SimConnection;
+  made: () => boolean;
+} {
+  const limits = { snapshotLogBytes: 4096, snapshotRestPercent: 10_000 };
+  const shard = new SimShard({ seed, kinds: ['data', 'data', 'log'], limits });
+  const primary = shard.ready();
+  primary.disk.snapshots.publishMs = [100, 101];
+  const client = shard.connect(primary);
+  write(shard, client, 0, 40);
+  pass(shard, 500);
+  const [first, ...more] = indexes(primary);
+  expect([first > 0, more]).toEqual([true, []]);
+  return { shard, client, made: () => indexes(primary).at(-1) !== first };
+}
+
+test('the snapshot that is due during the rest after the last one comes when that is over', () => {
+  const { shard, client, made } = restingShard(221);
+  write(shard, client, 40, 140);
+  pass(shard, 2000);
+  expect(made()).toBe(false);
+  pass(shard, 20_000);
+  expect(made()).toBe(true);
+});
+
+test('eight times the log of a snapshot ends the rest', () => {
+  const { shard, client, made } = restingShard(222);
+  write(shard, client, 40, 340);
+  pass(shard, 500);
+  expect(made()).toBe(true);
+});
+
+test('little room on the disk of any one member ends the rest', () => {
+  const { shard, client, made } = restingShard(223);
+  shard.members[2].disk.freeBytes = 8 * 4096;
+  write(shard, client, 40, 140);
+  pass(shard, 500);
+  expect(made()).toBe(true);
+});
+
 test('a shard whose members all stop at once comes back from snapshots and logs', () => {
   const shard = smallShard(202);
   const client = shard.connect(shard.ready());

@@ -73,6 +73,13 @@ export const LIMITS = {
     max: 1000,
     why: 'Log after which the next snapshot is made, as a percentage of the memory that keys and values take.',
   }),
+  snapshotRestPercent: numberOption({
+    unit: 'percent',
+    default: 400,
+    min: 0,
+    max: 10_000,
+    why: 'Rest after a snapshot, as a percentage of the time that it took. It ends early with eight times snapshotLogBytes of log, or an eighth of the room on the fullest disk.',
+  }),
   diskReserveBytes: limit(
     64 * MIB,
     MIB,

@@ -344,6 +344,15 @@ export class Raft {
     return leader.majorityFreeBytes(this.#core, leadership);
   }
 
+  /** As {@link majorityFreeBytes}, of the member that has least. */
+  leastFreeBytes(): number {
+    let least = this.#core.freeBytes();
+    for (const { freeBytes } of this.#core.leadership?.followers ?? []) {
+      least = Math.min(least, freeBytes);
+    }
+    return least;
+  }
+
   /** True while this member leads and nobody else can have been elected. */
   leaseValid(nowMs: number): boolean {
     return this.#core.leadership?.lease.valid(nowMs) ?? false;

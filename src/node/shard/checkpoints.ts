@@ -30,6 +30,9 @@ const NO_PAYLOAD = new Uint8Array(0);
 /** Room for what is logged while a file is made: so many least logs of a checkpoint, or this part of the disk. */
 const ROOM = 4;
 const MOST_ROOM = 1 / 8;
+/** A rest ends with so many least logs of a checkpoint, or with this part of the room that the fullest voter has. */
+const RESTED_LOGS = 8;
+const RESTED_ROOM = 1 / 8;
 
 /** What the member tells and does. */
 export interface CheckpointOwner {
@@ -52,6 +55,8 @@ export interface CheckpointOwner {
   readonly checkpointBytes: number;
   /** No checkpoint comes after less log, but one that somebody asks for. */
   readonly leastCheckpointBytes: number;
+  /** For so long after the last snapshot the next may wait, though there is log enough. */
+  readonly checkpointRestMs: number;
   /** The disk is about to have no room for writes. */
   readonly spaceIsShort: boolean;
   /** Proposes what was executed; false when some of it was not taken. */
@@ -235,8 +240,17 @@ export class Checkpoints {
     if (isOwed) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
     const { checkpointBytes, leastCheckpointBytes } = this.#owner;
-    if (bytesSinceCheckpoint >= checkpointBytes) return true;
+    if (bytesSinceCheckpoint >= checkpointBytes && !this.#rests) return true;
     return bytesSinceCheckpoint >= leastCheckpointBytes && this.#isShort;
+  }
+
+  /** Who writes fast to a small keyspace would have one snapshot follow the other, each of the same keys. */
+  get #rests(): boolean {
+    const { applier, raft, ports } = this.#parts;
+    const { checkpointRestMs, leastCheckpointBytes } = this.#owner;
+    if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= checkpointRestMs) return false;
+    const roomBytes = RESTED_ROOM * raft.leastFreeBytes();
+    return applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * leastCheckpointBytes, roomBytes);
   }
 
   #proposeCheckpoint(nowMs: number): void {

@@ -57,6 +57,7 @@ export function memberOptionsOf(
       maxmemoryBytes: options.maxmemory,
       snapshotLogBytes: options.snapshotLogBytes,
       snapshotLogPercent: options.snapshotLogPercent,
+      snapshotRestPercent: options.snapshotRestPercent,
     },
     parameters: (logged) => printParameters(withParameters(options, logged)),
     sessionLimits: {

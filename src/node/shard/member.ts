@@ -401,6 +401,10 @@ export class Member {
     return this.#options.limits.snapshotLogBytes;
   }
 
+  get checkpointRestMs(): number {
+    return (this.snapshots.lastTookMs * this.#options.limits.snapshotRestPercent) / 100;
+  }
+
   get spaceIsShort(): boolean {
     return this.#ports.disk.freeBytes < 2 * this.#options.limits.diskReserveBytes;
   }

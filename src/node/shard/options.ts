@@ -53,6 +53,8 @@ export interface MemberLimits {
   readonly snapshotLogBytes: number;
   /** The same as a percentage of what the keyspace takes. */
   readonly snapshotLogPercent: number;
+  /** Rest after a snapshot, as a percentage of the time that it took; 0 for none. */
+  readonly snapshotRestPercent: number;
 }
 
 export interface MemberOptions {

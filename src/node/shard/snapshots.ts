@@ -111,6 +111,8 @@ export class Snapshots {
   readonly #heldUntilMs = new Map<number, number>();
   /** Wall-clock time of the newest file made here since start, in seconds since the epoch; 0 for none. */
   lastMadeSeconds = 0;
+  /** The same by the monotonic clock, in milliseconds, and how long it took. */
+  lastMadeMs = 0;
   lastTookMs = 0;
   /** Files, of its own or fetched, that were not what the primary had. */
   mismatches = 0;
@@ -289,7 +291,8 @@ export class Snapshots {
 
   #made(making: Making): void {
     const { clock } = this.#options;
-    this.lastTookMs = clock.monotonicMs() - making.startedMs;
+    this.lastMadeMs = clock.monotonicMs();
+    this.lastTookMs = this.lastMadeMs - making.startedMs;
     this.lastMadeSeconds = Math.floor(clock.wallMs() / 1000);
     this.#published(making.head, making.sizeBytes(), this.lastTookMs, false);
   }
