@@ -19,6 +19,7 @@ import { moves } from './groups/moves.ts';
 import { profile } from './groups/profile.ts';
 import { pubsub } from './groups/pubsub.ts';
 import { replica } from './groups/replica.ts';
+import { returning } from './groups/returning.ts';
 import { scaling } from './groups/scaling.ts';
 import { soak } from './groups/soak.ts';
 import { snapshots } from './groups/snapshots.ts';
@@ -43,6 +44,7 @@ const GROUPS: readonly Group[] = [
   stalls,
   large,
   snapshots,
+  returning,
   backups,
   moves,
   profile,

@@ -24,6 +24,8 @@ export interface HoldfastOptions {
   readonly title: string;
   /** 1: the only log copy is the primary's own. 3: a primary, a replica and a log member. */
   readonly voters: 1 | 3;
+  /** With three voters: two log members in place of the replica. */
+  readonly withoutReplica?: true;
   readonly durability: 'sync' | 'async';
   readonly tls?: boolean;
   /** Options of the nodes beyond what a bench needs anyway. */
@@ -119,6 +121,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
 /** The cluster that is started. */
 export function benchDefinition({
   voters,
+  withoutReplica,
   durability,
   tls = false,
 }: HoldfastOptions): ClusterDefinition {
@@ -129,7 +132,7 @@ export function benchDefinition({
     spec: {
       tlsEnabled: tls,
       durability,
-      numReplicasPerShard: voters === 1 ? 0 : 1,
+      numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
       resources: { limits: { memory: MEMORY } },
       storage: { size: STORAGE },
     },

@@ -1,0 +1,78 @@
+/**
+ * Does time grow faster than the data? The only data member of a shard is filled, killed, and loses its disk; so the
+ * machine needs memory for one keyspace, and the shard serves nobody until that member is back.
+ */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fill } from '#bench/load/run.ts';
+import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { residentBytes } from '#bench/measure/process-memory.ts';
+import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
+import { integer } from '#bench/servers/request.ts';
+import { type Group, type GroupContext, progress, scaled } from './group.ts';
+
+const KEYS: Readonly<Record<string, number>> = { '1gb': 1_000_000, '10gb': 10_000_000 };
+const VALUE = 'x'.repeat(1000);
+const LOOK_MS = 100;
+const LONGEST_WAIT_MS = 1_800_000;
+const HEAD = ['keys of 1,000 B', 'fill, s', 'resident', 'restart after kill -9, s', 'rejoin, s'];
+
+export const returning: Group = { name: 'returning', usual: [], all: Object.keys(KEYS), run };
+
+async function run({ settings, cases, directory }: GroupContext): Promise<string> {
+  const rows: string[][] = [];
+  for (const name of cases) {
+    const kind = holdfast({ title: name, voters: 3, withoutReplica: true, durability: 'sync' });
+    const server = await kind.start(directory);
+    try {
+      rows.push(await row(server, directory, scaled(KEYS[name], settings)));
+    } finally {
+      await server.stop();
+      rmSync(directory, { recursive: true, force: true });
+    }
+  }
+  return `One data member and two log members; until all keys are served again.\n\n${table(HEAD, rows)}`;
+}
+
+async function row(server: HoldfastServer, directory: string, keys: number): Promise<string[]> {
+  const { cluster } = server;
+  const name = cluster.members().find(({ kind }) => kind === 'data')?.name ?? '';
+  const fillSeconds = await secondsOf('fill', () =>
+    fill(server, [`SET key:__next_int__ ${VALUE}`], keys, keys),
+  );
+  const resident = mebibytes(residentBytes(server.pidAt(server.port)));
+  const comeBack = async (meanwhile: () => void): Promise<void> => {
+    const killedMs = performance.now();
+    cluster.kill(name, 'SIGKILL');
+    meanwhile();
+    while (server.startedMs(name) < killedMs || !(await hasKeys(server, keys))) {
+      if (performance.now() - killedMs > LONGEST_WAIT_MS) throw new Error(`${name} is not back`);
+      await sleep(LOOK_MS);
+    }
+  };
+  const restartSeconds = await secondsOf('restart', () => comeBack(() => undefined));
+  const data = join(directory, 'bench', name, 'data');
+  const rejoinSeconds = await secondsOf('rejoin', () =>
+    comeBack(() => rmSync(data, { recursive: true, force: true })),
+  );
+  return [figure(keys), fillSeconds, resident, restartSeconds, rejoinSeconds];
+}
+
+/** It takes a write, which only a primary does, and has them all. */
+async function hasKeys(server: HoldfastServer, keys: number): Promise<boolean> {
+  try {
+    await integer(server, ['DEL', 'none']);
+    return (await integer(server, ['DBSIZE'])) === keys;
+  } catch {
+    return false;
+  }
+}
+
+async function secondsOf(what: string, step: () => Promise<unknown>): Promise<string> {
+  const startMs = performance.now();
+  await step();
+  const seconds = figure((performance.now() - startMs) / 1000);
+  progress(`returning, ${what}: ${seconds} s`);
+  return seconds;
+}
