@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter, latin1, passingBytes } from './bytes.ts';
 import { viewOf } from './copy.ts';
 
 test('numbers of seven bits a byte read back, wherever the buffer ends', () => {
@@ -47,4 +47,10 @@ test('a writer that grows or is cleared gives large memory back at once, and kee
   expect(writer.bytes).toBe(small);
   writer.reserve(2048);
   expect(small.buffer.detached).toBe(false);
+});
+
+test('passing bytes begin with those of the string, however long it is', () => {
+  for (const string of ['\xff\0key', 'k', 'x'.repeat(256), 'y'.repeat(257)]) {
+    expect(latin1(passingBytes(string), 0, string.length)).toBe(string);
+  }
 });

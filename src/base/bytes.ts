@@ -46,7 +46,17 @@ export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string
 
 /** The bytes of a {@link latin1} string. */
 export function fromLatin1(string: string): Uint8Array {
-  const out = new Uint8Array(string.length);
+  return putLatin1(new Uint8Array(string.length), string);
+}
+
+const passing = new Uint8Array(256);
+
+/** As {@link fromLatin1}, at the front of an array that may be longer, and that the next call writes over. */
+export function passingBytes(string: string): Uint8Array {
+  return string.length > passing.length ? fromLatin1(string) : putLatin1(passing, string);
+}
+
+function putLatin1(out: Uint8Array, string: string): Uint8Array {
   for (let i = 0; i < string.length; i++) out[i] = string.charCodeAt(i);
   return out;
 }

@@ -12,6 +12,8 @@ const NONE = new Uint8Array(0);
 const INITIAL_CAPACITY = 16;
 /** A capacity above this is given back by {@link Arguments.reset}. */
 const KEPT_CAPACITY = 4096;
+/** So many bytes are copied one by one sooner than a view of them is made. */
+const SHORT_BYTES = 32;
 
 /** Longest text that is read as a float (Redis: MAX_LONG_DOUBLE_CHARS). */
 const MAX_FLOAT_LENGTH = 5 * 1024;
@@ -151,16 +153,22 @@ export class Arguments {
     return total;
   }
 
-  /** A copy that owns its bytes: for commands that wait (MULTI, parked, blocked). */
-  copy(): Arguments {
-    const copy = new Arguments();
-    const bytes = new Uint8Array(this.totalBytes);
+  /**
+   * A copy that owns its bytes: for commands that wait (MULTI, parked, blocked).
+   * @param copy an earlier one that nobody looks at any more; it is written over, and so are its bytes if they suffice
+   */
+  copy(copy = new Arguments()): Arguments {
+    const { totalBytes, bytes: source } = this;
+    const bytes = copy.bytes.length >= totalBytes ? copy.bytes : new Uint8Array(totalBytes);
     copy.reset(bytes);
     let at = 0;
     for (let i = 0; i < this.count; i++) {
-      bytes.set(this.view(i), at);
-      copy.push(at, at + this.length(i));
-      at += this.length(i);
+      const start = this.start(i);
+      const length = this.length(i);
+      if (length > SHORT_BYTES) bytes.set(this.view(i), at);
+      else for (let k = 0; k < length; k++) bytes[at + k] = source[start + k];
+      copy.push(at, at + length);
+      at += length;
     }
     return copy;
   }

@@ -22,6 +22,8 @@ import { LEAVES_AT_ONCE } from './withheld.ts';
 
 /** Of a connection that is not blocked. */
 const NO_ARGUMENTS = new Arguments();
+/** Larger arguments are not kept beyond their command. */
+const KEPT_ARGUMENT_BYTES = 256;
 
 export abstract class ClientState {
   readonly id: number;
@@ -59,6 +61,8 @@ export abstract class ClientState {
   /** What {@link blockedCommand} is, and a copy of its arguments. */
   blockedEntry: CommandEntry | null = null;
   blockedArgs = NO_ARGUMENTS;
+  /** Those of the command that blocked last: a worker's next is mostly like it. */
+  #spareArgs: Arguments | undefined;
   /** The script that it called takes long, and will answer later. */
   inLongScript = false;
   /** The connection ends when what is written has left. */
@@ -288,7 +292,16 @@ export abstract class ClientState {
   unblocked(): void {
     this.blockedCommand = null;
     this.blockedEntry = null;
+    const { blockedArgs } = this;
+    const isSmall = blockedArgs !== NO_ARGUMENTS && blockedArgs.bytes.length <= KEPT_ARGUMENT_BYTES;
+    if (isSmall) this.#spareArgs = blockedArgs;
     this.blockedArgs = NO_ARGUMENTS;
+  }
+
+  /** Makes {@link blockedArgs} a copy of these. */
+  keepBlockedArgs(args: Arguments): void {
+    this.blockedArgs = args.copy(this.#spareArgs);
+    this.#spareArgs = undefined;
   }
 
   get blocked(): boolean {

@@ -5,7 +5,7 @@
  * Keys are gone through in the order in which they have changed, and of each the line from its front, until nobody is
  * left who can be answered: what one takes or moves may be what another waits for.
  */
-import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { latin1, passingBytes } from '#base/bytes.ts';
 import type { KeyChanges } from '#node/commands/blocked-command.ts';
 import type { Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -19,7 +19,7 @@ interface Waiting {
   readonly type: KeyType;
   readonly orLost: boolean;
   /** One character a byte; each once. */
-  readonly keys: ReadonlySet<string>;
+  readonly keys: readonly string[];
 }
 
 interface Line {
@@ -28,6 +28,9 @@ interface Line {
   /** Those to whom a lost key is news. */
   orLost: number;
 }
+
+/** Looks up the key bytes[0, length). */
+type TypeOf = (bytes: Uint8Array, length: number) => KeyType;
 
 export class KeyLines {
   readonly #keyspace: Keyspace;
@@ -50,17 +53,20 @@ export class KeyLines {
 
   /** Its command has blocked just now. @param args with the names that keys have in the keyspace */
   add(session: Session, { from, end, type, orLost }: KeyChanges, args: Arguments): void {
-    const keys = new Set<string>();
-    for (let i = from; i < end; i++) keys.add(latin1(args.bytes, args.start(i), args.end(i)));
+    const keys: string[] = [];
     const waiting = { session, type, orLost, keys };
     this.#waiting.set(session, waiting);
-    for (const key of keys) {
+    for (let i = from; i < end; i++) {
+      const key = latin1(args.bytes, args.start(i), args.end(i));
       let line = this.#lines.get(key);
       if (line === undefined) {
         line = { waiting: new Set(), orLost: 0 };
         this.#lines.set(key, line);
         this.#keyspace.awaitChanges(key);
+      } else if (line.waiting.has(waiting)) {
+        continue;
       }
+      keys.push(key);
       line.waiting.add(waiting);
       if (orLost) line.orLost++;
     }
@@ -83,17 +89,17 @@ export class KeyLines {
   }
 
   /**
-   * Asks those whose keys have changed. `typeOf` looks a key up, `ask` has a session answer if it can; it then waits
+   * Asks those whose keys have changed. `ask` has a session answer if it can; it then waits
    * no more.
    */
-  serve(typeOf: (key: Uint8Array) => KeyType, ask: (session: Session) => boolean): void {
+  serve(typeOf: TypeOf, ask: (session: Session) => boolean): void {
     const keyspace = this.#keyspace;
     let left = MOST_ANSWERED;
     for (;;) {
       const key = keyspace.firstChanged();
       if (key === undefined) return;
       const line = this.#lines.get(key);
-      if (line !== undefined) left = this.#serveLine(line, fromLatin1(key), left, typeOf, ask);
+      if (line !== undefined) left = this.#serveLine(line, key, left, typeOf, ask);
       if (left === 0) return;
       // with what those in its own line have done to it: who stands there now has seen that
       keyspace.passChanged();
@@ -103,19 +109,19 @@ export class KeyLines {
   /** Returns how many may still be answered; at 0 others of the line may have to be asked. */
   #serveLine(
     line: Line,
-    key: Uint8Array,
+    key: string,
     most: number,
-    typeOf: (key: Uint8Array) => KeyType,
+    typeOf: TypeOf,
     ask: (session: Session) => boolean,
   ): number {
     let left = most;
-    let type = typeOf(key);
+    let type = typeOf(passingBytes(key), key.length);
     for (const waiting of line.waiting) {
       if (type === 'none' && line.orLost === 0) break;
       if (waiting.type !== type && !waiting.orLost) continue;
       if (!ask(waiting.session)) continue;
       if (--left === 0) break;
-      type = typeOf(key);
+      type = typeOf(passingBytes(key), key.length);
     }
     return left;
   }

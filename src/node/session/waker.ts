@@ -42,7 +42,7 @@ export class Waker {
   /** The command that runs has not answered: nothing else of its connection runs until it has. */
   add(session: Session, entry: CommandEntry, command: BlockedCommand): void {
     session.blockedEntry = entry;
-    session.blockedArgs = this.#runner.args.copy();
+    session.keepBlockedArgs(this.#runner.args);
     session.input.wait();
     this.#host.statistics.blocked(entry.id);
     this.#host.awaitWake(session, command);
@@ -143,16 +143,16 @@ export class Waker {
   /** Asks those whose keys the unit has changed that is not over. */
   serveWithin(): void {
     this.#keyLines.serve(
-      (key) => this.#typeOf(key),
+      (key, length) => this.#typeOf(key, length),
       (session) => this.#answerWithin(session),
     );
   }
 
-  #typeOf(key: Uint8Array): KeyType {
+  #typeOf(key: Uint8Array, length: number): KeyType {
     const { keyspace, pushes, waitsForCommit } = this.#host;
     // keys that changed earlier may be of another slot than the unit's
     this.#host.beginUnit(-1);
-    const type = keyspace.peek(key, 0, key.length);
+    const type = keyspace.peek(key, 0, length);
     // its time may have been over, which is told
     if (pushes.undecided) pushes.decide(waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE);
     return type;

@@ -25,6 +25,7 @@ export class BlockedSessions {
   readonly #awaited = new Map<Session, BlockedCommand['awaits']>();
   /** By {@link lineOf}; none is empty. */
   readonly #lines = new Map<number, WaitingLine>();
+  /** Those that have one. */
   readonly #byDeadline = new WaitingLine();
 
   constructor(host: SessionHost) {
@@ -35,7 +36,7 @@ export class BlockedSessions {
     return this.#awaited.size;
   }
 
-  /** When the first of them has waited for long enough, by the monotonic clock; Infinity when nobody is blocked. */
+  /** When the first of them has waited for long enough, by the monotonic clock; Infinity for never. */
   get dueMs(): number {
     return this.#byDeadline.first?.blockedUntilMs ?? Infinity;
   }
@@ -48,7 +49,7 @@ export class BlockedSessions {
   /** Its command has asked just now. */
   add(session: Session, { awaits }: BlockedCommand): void {
     this.#awaited.set(session, awaits);
-    this.#byDeadline.add(session.blockedUntilMs, session);
+    if (session.blockedUntilMs < Infinity) this.#byDeadline.add(session.blockedUntilMs, session);
     if (!('type' in awaits)) this.#addToLine(session, awaits);
   }
 
@@ -67,7 +68,7 @@ export class BlockedSessions {
     const copies = this.#awaited.get(session);
     if (copies === undefined) return;
     this.#awaited.delete(session);
-    this.#byDeadline.delete(session.blockedUntilMs, session);
+    if (session.blockedUntilMs < Infinity) this.#byDeadline.delete(session.blockedUntilMs, session);
     if ('type' in copies) return;
     const line = this.#lines.get(lineOf(copies));
     line?.delete(copies.write, session);
