@@ -83,6 +83,60 @@ test('the first line says what is wrong; what there is to do, and the latest eve
   expect(exitCode).toBe(1);
 });
 
+test('a cause that is known stands in the first line, and nothing advises to wait for it', async () => {
+  const pull = 'shop-0001-002: Back-off pulling image "typo"';
+  kube.putCluster({}, (before) => {
+    const missing = withCondition(before, 'QuorumHealthy', 'True', 'VoterMissing', 'one is gone');
+    const silent = withCondition(missing, 'MembersReachable', 'False', 'Unreachable', 'no answer');
+    return withCondition(silent, 'Stalled', 'True', 'ImageUnavailable', pull);
+  });
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout.split('\n')[0]).toBe(`shop is served, but one is gone; ${pull}`);
+  expect(stdout).toContain('MembersReachable (Unreachable): no answer');
+  expect(stdout.match(/→ .*/g)).toEqual([expect.stringMatching(/image/)]);
+});
+
+test('a pod that finds no node says what it asks for, and no volume is to grow for that', async () => {
+  kube.putCluster({}, (before) => {
+    const forming = withCondition(before, 'Ready', 'False', 'Creating', 'it is being formed');
+    const small = withCondition(forming, 'StorageFits', 'False', 'TooSmall', 'too small');
+    return withCondition(small, 'Stalled', 'True', 'Unschedulable', 'Insufficient memory');
+  });
+  const scheduled = { type: 'PodScheduled', status: 'False', message: 'Insufficient memory' };
+  const containers = [{ resources: { requests: { memory: '200Gi' } } }];
+  kube.putPod('shop-0001-002', { conditions: [scheduled] }, { containers });
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout).toMatch(/^shop cannot be formed: Insufficient memory\n/);
+  expect(stdout).toContain('its pod, which asks for 200Gi of memory, has no node');
+  expect(stdout).not.toContain('StorageFits');
+});
+
+test('a member that does not answer is not called up to date', async () => {
+  kube.putCluster({}, (before) => ({
+    ...before,
+    shards: before.shards.map((shard) => ({
+      ...shard,
+      members: shard.members.map((member) =>
+        member.name === 'shop-0001-002' ? { ...member, state: 'unreachable' as const } : member,
+      ),
+    })),
+  }));
+  const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 0\n';
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, lag));
+  expect((await kube.run(status, ['shop'])).stdout).toMatch(/shop-0001-002 .* unreachable\n/);
+});
+
+test('a disk that is nearly full is named while it still takes writes', async () => {
+  kube.putCluster();
+  const withRoom = async (bytes: number): Promise<string> => {
+    const disk = `holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes ${bytes}\n`;
+    kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
+    return (await kube.run(status, ['shop'])).stdout;
+  };
+  expect(await withRoom(99)).toContain('10 % of the disk is left for writes at shop-0001-001\n');
+  expect(await withRoom(100)).not.toContain('DiskNearlyFull');
+});
+
 test('a pod that is not ready shows, though the operator has not noticed or does not run', async () => {
   kube.putCluster();
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s' };

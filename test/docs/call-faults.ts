@@ -101,6 +101,7 @@ const OTHER_KINDS = [
   'pods',
   'pvc',
   'resourcequota',
+  'statefulset',
   'secret',
 ];
 const MEMBERS = ['shop-0001-001', 'shop-0001-002'];

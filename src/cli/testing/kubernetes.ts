@@ -77,14 +77,18 @@ export class Kubernetes {
     return stored;
   }
 
-  putPod(member: string, status: object = { conditions: [{ type: 'Ready', status: 'True' }] }) {
+  putPod(
+    member: string,
+    status: object = { conditions: [{ type: 'Ready', status: 'True' }] },
+    spec: object = {},
+  ) {
     const labels = {
       'app.kubernetes.io/component': member.includes('-l') ? 'log' : 'data',
       'holdfast.dev/cluster': 'shop',
       'holdfast.dev/member': member,
     };
     const metadata = { name: `${member}-0`, namespace: 'app', labels };
-    this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, status });
+    this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status });
   }
 
   /** Runs a verb as the command line does, but for the process. */

@@ -108,6 +108,8 @@ const ADVICE = ['StorageFits', 'ZoneSpread'];
 /** What passes by itself, or was asked for. */
 const CALM_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
 
+/** Of a disk, from 0 to 1. */
+const TIGHT_SHARE = 0.1;
 const DISK_FULL = 'its disk is full: raise storage.size, or delete keys';
 
 const WAITS: Readonly<Record<string, string>> = {
@@ -124,9 +126,9 @@ export function pictureOf(seen: Seen): ClusterPicture {
   const isSuspended = conditions.some(({ reason }) => reason === 'Suspended');
   const shown = isSuspended ? { ...seen, pods: null } : seen;
   const shards = (status.shards ?? []).map((shard) => pictureOfShard(shard, shown));
-  const problems = [...problemsOf(conditions), ...slowDisks(seen)];
-  const troubled = shards
-    .flatMap(({ members }) => members)
+  const members = shards.flatMap((shard) => shard.members);
+  const problems = [...withoutGuesses(problemsOf(conditions), members), ...slowDisks(seen)];
+  const troubled = members
     .filter(({ trouble }) => trouble !== '')
     .map(({ name, trouble }) => `${name}: ${trouble}`);
   return {
@@ -140,12 +142,7 @@ export function pictureOf(seen: Seen): ClusterPicture {
     connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
-    advice: [
-      ...ADVICE.flatMap((type) =>
-        conditions.filter((one) => isBroken(one, type) && !isDiskFull(one)),
-      ),
-      ...conditions.filter(({ type, status: holds }) => type === 'CPULimited' && holds === 'True'),
-    ].map(findingOf),
+    advice: [...tightDisks(seen), ...adviceOf(conditions)],
     shards,
     events,
     hidden,
@@ -181,6 +178,51 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
     reasons.add(finding.reason);
     return isNew;
   });
+}
+
+function isStalled({ condition }: Finding): boolean {
+  return condition === 'Stalled';
+}
+
+/** Where the cause is known, its symptoms advise neither to wait nor to look at the network. */
+function withoutGuesses(
+  problems: readonly Finding[],
+  members: readonly MemberPicture[],
+): readonly Finding[] {
+  const stalled = problems.some(isStalled);
+  const silent = members.filter(({ state }) => state === 'unreachable');
+  const podsExplain = silent.length > 0 && silent.every(({ trouble }) => trouble !== '');
+  return problems.map((finding) => {
+    const isGuess =
+      finding.reason === 'Unreachable'
+        ? stalled || podsExplain
+        : stalled && !isStalled(finding) && finding.remedy.startsWith('Wait');
+    return isGuess ? { ...finding, remedy: '' } : finding;
+  });
+}
+
+function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
+  // the memory that volumes are too small for may be the very mistake, and a volume never shrinks
+  const findsNoNode = conditions.some(({ reason }) => reason === 'Unschedulable');
+  const holds = (one: ConditionValue): boolean =>
+    !isDiskFull(one) && !(findsNoNode && one.reason === 'TooSmall');
+  return [
+    ...ADVICE.flatMap((type) => conditions.filter((one) => isBroken(one, type) && holds(one))),
+    ...conditions.filter(({ type, status }) => type === 'CPULimited' && status === 'True'),
+  ].map(findingOf);
+}
+
+/** Those that take writes yet, but not for long. */
+function tightDisks({ figures }: Seen): readonly Finding[] {
+  const tight = [...figures].filter(
+    ([, { roomShare }]) => roomShare > 0 && roomShare < TIGHT_SHARE,
+  );
+  if (tight.length === 0) return [];
+  const names = tight.map(([name]) => name).sort();
+  const message = `less than ${TIGHT_SHARE * 100} % of the disk is left for writes at ${names.join(', ')}`;
+  const remedy =
+    'Raise storage.size before writes are refused, or see what else lies on the volume.';
+  return [{ condition: 'Disks', reason: 'DiskNearlyFull', message, remedy }];
 }
 
 /** No condition tells of these: the operator does nothing about them, and waits for none. */
@@ -238,11 +280,14 @@ function summaryOf(
     if (troubled.length > 0) return `is served, but not all members are well: ${troubled[0]}`;
     return status?.phase === 'updating' ? 'is healthy, and being changed' : 'is healthy';
   }
-  if (ready?.status === 'True') return `is served, but ${first.message}`;
-  const why = second?.condition === 'Stalled' ? `: ${second.message}` : '';
-  if (ready?.reason === 'Creating') return `is being formed${why}`;
+  const cause = second !== undefined && isStalled(second) ? second.message : '';
+  const all = cause === '' ? first.message : `${first.message}; ${cause}`;
+  if (ready?.status === 'True') return `is served, but ${all}`;
+  if (ready?.reason === 'Creating') {
+    return cause === '' ? 'is being formed' : `cannot be formed: ${cause}`;
+  }
   if (ready?.reason === 'Suspended') return 'is suspended: no member runs';
-  return `is not served: ${first.message}${why === '' ? '' : `; ${second.message}`}`;
+  return `is not served: ${all}`;
 }
 
 function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly ConditionValue[]) {
@@ -305,11 +350,16 @@ function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPictu
         role: found?.role || member.role || member.kind,
         zone: member.zone ?? '',
         state: member.state,
-        lagEntries: lag[member.name] ?? null,
+        // who is gone lacks nothing while nothing is written
+        lagEntries: member.state === 'unreachable' ? null : (lag[member.name] ?? null),
         memoryBytes: isData && found !== undefined ? found.memoryBytes : null,
         maxmemoryBytes: isData && limit > 0 ? limit : null,
         // the pod of a member without room does not say so
-        trouble: missing ? 'it has no pod' : found?.diskIsFull ? DISK_FULL : (pod?.trouble ?? ''),
+        trouble: missing
+          ? 'it has no pod'
+          : found?.roomShare === 0
+            ? DISK_FULL
+            : (pod?.trouble ?? ''),
       };
     }),
   };

@@ -33,8 +33,8 @@ export interface MemberFigures {
   readonly commandsTotal: number;
   /** How many entries the logs of others are behind, by name; only the primary knows. */
   readonly lag: Readonly<Record<string, number>>;
-  /** There is no room for writes. */
-  readonly diskIsFull: boolean;
+  /** The part of the disk that writes may still take, from 0 to 1; 1 where there is no log yet. */
+  readonly roomShare: number;
   /** Syncs of the log since its start, and how long they took in all. */
   readonly syncs: number;
   readonly syncSeconds: number;
@@ -47,6 +47,7 @@ export function figuresOf(text: string): MemberFigures {
   const named = (name: string): readonly Sample[] =>
     samples.filter((sample) => sample.name === `holdfast_${name}`);
   const sum = (name: string): number => named(name).reduce((total, { value }) => total + value, 0);
+  const diskBytes = sum('log_disk_size_bytes');
   return {
     role: named('role').find(({ value }) => value === 1)?.labels['role'] ?? '',
     memoryBytes: sum('memory_used_bytes'),
@@ -58,7 +59,7 @@ export function figuresOf(text: string): MemberFigures {
       named('replication_lag_entries').map(({ labels, value }) => [labels['peer'] ?? '', value]),
     ),
     // a member that is not formed has no log, and says 0 of both
-    diskIsFull: sum('log_disk_size_bytes') > 0 && sum('log_room_bytes') === 0,
+    roomShare: diskBytes === 0 ? 1 : sum('log_room_bytes') / diskBytes,
     usualSyncSeconds: sum('log_usual_sync_seconds'),
     syncs: sum('log_sync_duration_seconds_count'),
     syncSeconds: sum('log_sync_duration_seconds_sum'),

@@ -30,7 +30,10 @@ function troubleOf(pod: KubeObject, container: unknown, message: string): string
   if (pod.metadata.deletionTimestamp !== undefined) return 'its pod is being stopped';
   const scheduled = conditionOf(pod, 'PodScheduled');
   if (stringAt(scheduled, 'status') === 'False') {
-    return `its pod has no node: ${stringAt(scheduled, 'message')}`;
+    const [first] = listAt(pod, 'spec', 'containers');
+    const memory = stringAt(first, 'resources', 'requests', 'memory');
+    const asked = memory === '' ? '' : `, which asks for ${memory} of memory,`;
+    return `its pod${asked} has no node: ${stringAt(scheduled, 'message')}`;
   }
   const waiting = fieldAt(container, 'state', 'waiting');
   if (isRecord(waiting)) {

@@ -124,7 +124,8 @@ export const CLUSTER_CONDITIONS = {
       ],
       NobodyAdmitted: [
         'The ACL does not exist or admits no user.',
-        'Create the ACL of `aclName`, or name a User in it whose access string says `on`.',
+        '`kubectl holdfast users` says what is missing: the ACL of `aclName`, a User in it whose access string says `on`, ' +
+          'or the Secret with its password.',
       ],
       NotAccepted: NOT_ACCEPTED,
       Suspended: SUSPENDED,
@@ -220,7 +221,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       ACLNotReady: [
         'The ACL names users that are not usable; what was last applied of them stays.',
-        'See the conditions of the Users in the message.',
+        '`kubectl holdfast users` says what is wrong with each, as do the conditions of the Users in the message.',
       ],
       UserRefused: [
         'A member leaves a user out because it does not know one of its rules.',
@@ -240,7 +241,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       Expired: [
         'The certificate of `tls.secretName` has ended: clients refuse it (`certificate has expired`).',
-        'Renew it in that Secret. Members take it within a minute or two, without a restart.',
+        'Renew `tls.crt` and `tls.key` in that Secret. Members take it within a minute or two, without a restart.',
       ],
       Disabled: 'Clients connect without TLS; the links between members are still encrypted.',
       IssuerNotSupported: [
@@ -369,7 +370,8 @@ export const CLUSTER_CONDITIONS = {
       ],
       PodRefused: [
         'A pod is not made: a quota, a limit or a policy forbids it.',
-        'Raise the quota or change the policy that the message names.',
+        'Raise the quota or change the policy that the message names. Kubernetes tries again after ever longer waits, up to ' +
+          '17 minutes, or at once after `kubectl annotate statefulset <member> --overwrite retry=$RANDOM`.',
       ],
       VolumeUnavailable: [
         'A claim gets no volume.',

@@ -133,7 +133,7 @@ export function ready({ view, settings }: Findings): ClusterIntent {
       return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
     }
     const why = view.observed.acl.state === 'missing' ? 'there is no' : 'nobody is admitted by the';
-    const message = `all slots are served, but no user can connect: ${why} ACL ${spec.aclName}`;
+    const message = `no user can connect: ${why} ACL ${spec.aclName}`;
     return { type, status: 'False', reason: 'NobodyAdmitted', message };
   }
   if (!wasReady(view)) {
