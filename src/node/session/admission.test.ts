@@ -84,6 +84,20 @@ test('while loading only what may run then runs; without any settings nothing do
   expect(client.send('auth', 'x')).toBe('-LOADING Redis is loading the dataset in memory\r\n');
 });
 
+test.each([[['multi']], [['watch', 'k']], [['select', '0']]])(
+  'nothing runs behind a %s that came before the users were known',
+  (command) => {
+    const host = new TestHost();
+    const { users } = host;
+    host.users = new UserTable();
+    const client = host.connect();
+    expect(client.send(...command)).toMatch(/^-LOADING /);
+    host.users = users;
+    expect(client.send('set', 'k', 'v')).toBe('');
+    expect(host.connect().send('exists', 'k')).toBe(':0\r\n');
+  },
+);
+
 for (const [name, input] of [
   ['a form', 'POST / HTTP/1.1\r\nHost: x\r\n\r\nSET a 1\r\n'],
   ['a page', 'GET / HTTP/1.1\r\nhost: x\r\n\r\nSET a 1\r\n'],

@@ -18,7 +18,14 @@ import {
   unknownSubcommand,
 } from './checks.ts';
 import type { Refusal, SessionHost } from './host.ts';
-import { denialOf, endByError, redirect, refuse, refuseUnknown } from './refusals.ts';
+import {
+  denialOf,
+  endByError,
+  redirect,
+  refuse,
+  refuseTooEarly,
+  refuseUnknown,
+} from './refusals.ts';
 import type { Session } from './session.ts';
 import { LEAVES_AT_ONCE } from './withheld.ts';
 
@@ -30,7 +37,7 @@ export function admit(session: Session, host: SessionHost, args: Arguments): voi
     return;
   }
   if (host.users.revision === 0) {
-    refuse(session, host, null, ERRORS.loading);
+    refuseTooEarly(session, host, entry);
     return;
   }
   if (entry.subcommands.length > 0 && args.count > 1) {

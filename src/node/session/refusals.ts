@@ -13,6 +13,9 @@ import { LEAVES_AT_ONCE } from './withheld.ts';
 
 const deniedAt: DeniedAt = { argument: 0 };
 
+/** They change what later commands do. Redis takes them while it loads, so clients do not wait for their replies. */
+const RELIED_ON: ReadonlySet<string> = new Set(['multi', 'watch', 'select']);
+
 /** The error for a command that the session's user may not run with these arguments, noted for ACL LOG; else null. */
 export function denialOf(
   session: ClientState,
@@ -54,6 +57,19 @@ export function refuse(
     if (session.transaction.open) session.transaction.broken = true;
     answer(session, host, entry, error);
   }
+}
+
+/**
+ * Refuses a command that comes before the member knows its users. Those may be known when the next one runs, which
+ * was sent with it: so where that one would do something else without it, the connection ends.
+ */
+export function refuseTooEarly(
+  session: ClientState,
+  host: SessionHost,
+  { name }: CommandEntry,
+): void {
+  refuse(session, host, null, ERRORS.loading);
+  if (RELIED_ON.has(name)) session.closing = true;
 }
 
 /**
