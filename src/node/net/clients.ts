@@ -6,11 +6,11 @@
  * Invariants: `open` is called once a connection and `closed` once after it; no handler is called after
  * `closed`; no more than `maxConnections` are open.
  */
-import { createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import { Connection, type ConnectionIdentity } from './connection.ts';
+import { Entrance, WIDE } from './entrance.ts';
 import { FRAME_CLIENT, writeFrame } from './frames.ts';
 import { Handshakes } from './handshakes.ts';
 import type { HeldConnection } from './held-connection.ts';
@@ -98,7 +98,7 @@ export class ClientListener {
   readonly #options: ClientListenerOptions;
   readonly #clients: Clients;
   readonly #connections = new Set<HeldConnection>();
-  readonly #server: Server;
+  readonly #entrance: Entrance;
   readonly #handshakes: Handshakes;
   readonly #takers: SocketTakers | null;
   readonly #stopWatching: () => void;
@@ -106,7 +106,7 @@ export class ClientListener {
   #rawSockets = 0;
 
   constructor(options: ClientListenerOptions, clients: Clients) {
-    const { tls, clientAuth, takers = null } = options;
+    const { host, port, tls, clientAuth, takers = null } = options;
     this.#options = options;
     this.#clients = clients;
     this.#takers = takers;
@@ -116,35 +116,25 @@ export class ClientListener {
     );
     this.#stopWatching =
       tls?.onChange((material) => this.#handshakes.use(material)) ?? (() => undefined);
-    this.#server = createServer({
-      allowHalfOpen: true,
-      noDelay: true,
-      // a socket that was read cannot be given to another thread
-      pauseOnConnect: takers !== null,
-    });
-    this.#server.on('connection', (socket) => this.#accept(socket));
+    // a socket that was read cannot be given to another thread
+    const pauseOnConnect = takers !== null;
+    this.#entrance = new Entrance(
+      { host, port, width: WIDE, allowHalfOpen: true, noDelay: true, pauseOnConnect },
+      (socket) => this.#accept(socket),
+    );
     this.stats.staticRead = options.staticRead !== false && RawStream.isKnown;
     takers?.onOpened((client) => this.#begin(client(this.#identity())));
   }
 
   /** Begins to accept; resolves with the port. Rejects with the system's error (`EADDRINUSE`…). */
   listen(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const server = this.#server;
-      server.once('error', reject);
-      server.listen({ host: this.#options.host, port: this.#options.port, backlog: 511 }, () => {
-        server.removeListener('error', reject);
-        // EMFILE and the like while accepting: the client sees a refused connection, we go on
-        server.on('error', () => undefined);
-        resolve((server.address() as AddressInfo).port);
-      });
-    });
+    return this.#entrance.open();
   }
 
   /** Accepts no more; open connections go on. */
   stopAccepting(): void {
     this.#stopWatching();
-    if (this.#server.listening) this.#server.close();
+    this.#entrance.close();
   }
 
   /** Stops accepting, sends what is queued, closes every connection; resolves when all are gone. */
@@ -212,7 +202,7 @@ export class ClientListener {
       ...this.#identity(origin),
       socket,
       ...(origin === undefined ? {} : { origin }),
-      byStream: origin !== undefined || staticRead === false,
+      byStream: staticRead === false,
       closeTimeoutMs,
     });
   }

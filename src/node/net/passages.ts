@@ -104,7 +104,7 @@ class Passage implements Way {
       socket,
       tls: true,
       listener: '',
-      byStream: true,
+      byStream: false,
       closeTimeoutMs: CLOSE_TIMEOUT_MS,
       stats: { inputBytes: 0, outputBytes: 0 },
     });

@@ -9,8 +9,7 @@
  *
  * A member is who its certificate and hello say it is; the addresses in `setMembers` are only hints.
  */
-import { createServer, connect } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import {
   connect as tlsConnect,
   createSecureContext,
@@ -19,6 +18,7 @@ import {
 import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
+import { Entrance, WIDE } from './entrance.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { decodeIntroduction, type Introduction } from './introduction.ts';
@@ -83,7 +83,7 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #past = { inputBytes: 0, outputBytes: 0 };
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
-  readonly #server: Server;
+  readonly #entrance: Entrance;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
   /** Connections without a hello yet, with the target that was dialled. */
@@ -102,9 +102,11 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#events = events;
     this.#self = options.self;
     this.#addresses = options.addresses ?? new Addresses();
-    const { tls } = options;
+    const { tls, host, port, self } = options;
+    // clients that are passed on come here, too
+    const place = { host, port, width: self.kind === 'data' && self.link === 'peer' ? WIDE : 1 };
     if (tls === null) {
-      this.#server = createServer((socket) => this.#greet(socket, null));
+      this.#entrance = new Entrance(place, (socket) => this.#greet(socket, null));
       this.#stopWatching = () => undefined;
       return;
     }
@@ -113,8 +115,6 @@ export class PeerLinks implements Peers, LinkOwner {
       requestCert: true,
       rejectUnauthorized: true,
       handshakeTimeout: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
-      // a client that was passed on may have said all and wait for answers
-      allowHalfOpen: true,
     });
     server.on('secureConnection', (socket) => this.#acceptSecure(socket));
     server.on('tlsClientError', (error, socket) => {
@@ -127,7 +127,10 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#stopWatching = tls.onChange((material) => {
       server.setSecureContext(secureContext(material, TLS_VERSION));
     });
-    this.#server = server;
+    // a client that was passed on may have said all and wait for answers
+    this.#entrance = new Entrance({ ...place, allowHalfOpen: true }, (socket) => {
+      server.emit('connection', socket);
+    });
   }
 
   /**
@@ -135,23 +138,14 @@ export class PeerLinks implements Peers, LinkOwner {
    *
    * @param pulsePort what hellos say of it from now on; as `self` has it when left out.
    */
-  listen(pulsePort = this.#self.pulsePort): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const server = this.#server;
-      server.once('error', reject);
-      server.listen({ host: this.#options.host, port: this.#options.port }, () => {
-        server.removeListener('error', reject);
-        server.on('error', () => undefined);
-        const { port } = server.address() as AddressInfo;
-        this.#self = { ...this.#self, peerPort: port, pulsePort };
-        this.#tickTimer = setInterval(
-          () => this.#tick(),
-          Math.ceil(this.#options.silenceMs / QUIET_TICKS),
-        );
-        for (const target of this.#targets.values()) this.#dialSoon(target);
-        resolve(port);
-      });
-    });
+  async listen(pulsePort = this.#self.pulsePort): Promise<number> {
+    const port = await this.#entrance.open();
+    if (this.#closed) return port;
+    this.#self = { ...this.#self, peerPort: port, pulsePort };
+    const tickMs = Math.ceil(this.#options.silenceMs / QUIET_TICKS);
+    this.#tickTimer = setInterval(() => this.#tick(), tickMs);
+    for (const target of this.#targets.values()) this.#dialSoon(target);
+    return port;
   }
 
   /**
@@ -261,7 +255,7 @@ export class PeerLinks implements Peers, LinkOwner {
     if (this.#tickTimer !== null) clearInterval(this.#tickTimer);
     for (const target of this.#targets.values()) target.stop();
     for (const link of [...this.#greeting.keys(), ...this.#links.values()]) link.close('stopping');
-    if (this.#server.listening) this.#server.close();
+    this.#entrance.close();
   }
 
   /**
