@@ -33,9 +33,9 @@ import { endByError } from './refusals.ts';
 const MOST_UNRUN_BYTES = 2 ** 31 - 1;
 
 export class Session extends ClientState implements SessionPort {
-  /** The host's notes: it will release this session at the end of the turn; it keeps it among the withheld. */
+  /** The host's notes: it will release this session at the end of the turn; its place among the withheld, or -1. */
   awaited = false;
-  withheld = false;
+  withheldAt = -1;
   /** Bytes of it that the host has added to its sum of withheld bytes. */
   countedBytes = 0;
   readonly input: Input;

@@ -48,6 +48,7 @@ import type { ClientConnection, ClientHandler, Clients } from './ports.ts';
 import { Readers } from './readers.ts';
 import { Relays } from './relays.ts';
 import { PARK, Routes } from './routes.ts';
+import { WithheldSessions } from './withheld-sessions.ts';
 
 /** Most bytes of one turn's replies in one buffer. */
 const MOST_REPLY_BYTES = 1024 * 1024 * 1024;
@@ -90,8 +91,6 @@ export class ServingHost implements SessionHost, Clients {
   diskFull = false;
   /** It is this primary's own disk that is full, and a majority's are not. */
   othersHaveRoom = false;
-  /** Replies that wait for a commit or a lease, in bytes. */
-  withheldBytes = 0;
   readonly blocked = new BlockedSessions(this);
   readonly readers: Readers;
   readonly figures = new Figures();
@@ -117,7 +116,7 @@ export class ServingHost implements SessionHost, Clients {
   readonly #turn: (Session | null)[] = [];
   #turnCount = 0;
   /** Sessions whose replies wait for a commit or, with `#heldBack`, for a lease. */
-  readonly #withheld: Session[] = [];
+  readonly #withheld = new WithheldSessions();
   /** The newest batch that the withheld were released up to. */
   #releasedUpTo = 0;
   #heldBack = false;
@@ -178,7 +177,12 @@ export class ServingHost implements SessionHost, Clients {
 
   /** Connections with replies that wait. */
   get withheldReplies(): number {
-    return this.#withheld.length;
+    return this.#withheld.all.length;
+  }
+
+  /** Replies that wait for a commit or a lease, in bytes. */
+  get withheldBytes(): number {
+    return this.#withheld.bytes;
   }
 
   get users(): UserTable {
@@ -358,10 +362,7 @@ export class ServingHost implements SessionHost, Clients {
     this.#parked.delete(session);
     this.moveWaiters.forget(session);
     this.forwarded.forget(session);
-    this.withheldBytes -= session.countedBytes;
-    session.countedBytes = 0;
-    if (session.withheld) this.#withheld.splice(this.#withheld.indexOf(session), 1);
-    session.withheld = false;
+    this.#withheld.delete(session);
   }
 
   /** A turn starts: sessions that may go on do. */
@@ -383,7 +384,7 @@ export class ServingHost implements SessionHost, Clients {
   /** The turn is over: lets go what may go. */
   turnEnded(): void {
     if (this.blocked.count > 0 && !this.runner.scripts.paused) this.#lookAtBlocked();
-    if (this.#turnCount > 0 || this.#withheld.length > 0) this.#release();
+    if (this.#turnCount > 0 || this.withheldReplies > 0) this.#release();
     if (this.caches.size > 0) this.#lookAfterCaches();
     if (this.pushes.waiting || this.relays.waiting) this.#releasePushes();
     this.forwarded.turnEnded();
@@ -532,11 +533,7 @@ export class ServingHost implements SessionHost, Clients {
   #releaseOne(session: Session, upTo: number): void {
     session.awaited = false;
     this.#releaseUpTo(session, upTo);
-    if (session.ended) return;
-    this.#count(session);
-    if (session.withheld || !session.withholding) return;
-    session.withheld = true;
-    this.#withheld.push(session);
+    if (!session.ended) this.#withheld.update(session);
   }
 
   #releaseUpTo(session: Session, upTo: number): void {
@@ -549,24 +546,12 @@ export class ServingHost implements SessionHost, Clients {
   }
 
   #releaseWithheld(upTo: number): void {
-    const withheld = this.#withheld;
+    const withheld = this.#withheld.all;
     for (let at = withheld.length - 1; at >= 0; at--) {
       const session = withheld[at];
       this.#releaseUpTo(session, upTo);
-      if (session.ended) continue; // it has been taken out
-      this.#count(session);
-      if (session.withholding) continue;
-      session.withheld = false;
-      withheld[at] = withheld[withheld.length - 1];
-      withheld.pop();
+      if (!session.ended) this.#withheld.update(session);
     }
-  }
-
-  /** Keeps `withheldBytes` the sum over the withheld. */
-  #count(session: Session): void {
-    const bytes = session.withholding ? session.withheldBytes : 0;
-    this.withheldBytes += bytes - session.countedBytes;
-    session.countedBytes = bytes;
   }
 
   #readClocks(): void {
