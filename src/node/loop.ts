@@ -58,7 +58,9 @@ export class Loop {
     const nowMs = clock.monotonicMs();
     member.tick();
     ticked(member, nowMs);
-    this.#tickAfter(this.#pace.next(member, clock.monotonicMs()));
+    const restMs = this.#pace.next(member, clock.monotonicMs());
+    // timers count whole milliseconds: one that ends just before something is due is followed by another
+    this.#tickAfter(restMs > TICK_MS ? Math.ceil(restMs) + 1 : restMs);
   };
 
   readonly #turn = (): void => {
