@@ -1,6 +1,6 @@
 /**
  * The checksum of segments and hard state: CRC-32 as in zlib (polynomial 0x04C11DB7, reflected). Not
- * CRC-32C: Node has this one in native code with vector instructions, eight times as fast as tables in
+ * CRC-32C: Node has this one in native code, several times as fast as tables in
  * JavaScript, and every byte of the log passes through it on every member.
  */
 import { crc32 } from 'node:zlib';
