@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
+import { crowds } from './groups/crowds.ts';
 import { durable } from './groups/durable.ts';
 import { failover } from './groups/failover.ts';
 import { forwarding } from './groups/forwarding.ts';
@@ -38,6 +39,7 @@ const GROUPS: readonly Group[] = [
   forwarding,
   pubsub,
   idle,
+  crowds,
   tls,
   memory,
   scaling,

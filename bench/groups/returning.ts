@@ -4,21 +4,36 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fill } from '#bench/load/run.ts';
 import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
+import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { integer } from '#bench/servers/request.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
-const KEYS: Readonly<Record<string, number>> = { '1gb': 1_000_000, '10gb': 10_000_000 };
-const VALUE = 'x'.repeat(1000);
-const LOOK_MS = 100;
-const LONGEST_WAIT_MS = 1_800_000;
-const HEAD = ['keys of 1,000 B', 'fill, s', 'resident', 'restart after kill -9, s', 'rejoin, s'];
+interface Content {
+  readonly keys: number;
+  readonly valueBytes: number;
+}
 
-export const returning: Group = { name: 'returning', usual: [], all: Object.keys(KEYS), run };
+const CONTENTS: Readonly<Record<string, Content>> = {
+  '1gb': { keys: 1_000_000, valueBytes: 1000 },
+  '10gb': { keys: 10_000_000, valueBytes: 1000 },
+  'small-10m': { keys: 10_000_000, valueBytes: 16 },
+  'small-100m': { keys: 100_000_000, valueBytes: 16 },
+};
+const LOOK_MS = 100;
+const HEAD = [
+  'keys',
+  'bytes of a value',
+  'fill, s',
+  'resident',
+  'restart after kill -9, s',
+  'rejoin, s',
+];
+
+export const returning: Group = { name: 'returning', usual: [], all: Object.keys(CONTENTS), run };
 
 async function run({ settings, cases, directory }: GroupContext): Promise<string> {
   const rows: string[][] = [];
@@ -26,7 +41,8 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
     const kind = holdfast({ title: name, voters: 3, withoutReplica: true, durability: 'sync' });
     const server = await kind.start(directory);
     try {
-      rows.push(await row(server, directory, scaled(KEYS[name], settings)));
+      const { keys, valueBytes } = CONTENTS[name];
+      rows.push(await row(server, directory, { keys: scaled(keys, settings), valueBytes }));
     } finally {
       await server.stop();
       rmSync(directory, { recursive: true, force: true });
@@ -35,28 +51,31 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   return `One data member and two log members; until all keys are served again.\n\n${table(HEAD, rows)}`;
 }
 
-async function row(server: HoldfastServer, directory: string, keys: number): Promise<string[]> {
+async function row(
+  server: HoldfastServer,
+  directory: string,
+  { keys, valueBytes }: Content,
+): Promise<string[]> {
   const { cluster } = server;
   const name = cluster.members().find(({ kind }) => kind === 'data')?.name ?? '';
   const fillSeconds = await secondsOf('fill', () =>
-    fill(server, [`SET key:__next_int__ ${VALUE}`], keys, keys),
+    fill(server, [`SET key:__next_int__ ${'x'.repeat(valueBytes)}`], keys, keys),
   );
   const resident = mebibytes(residentBytes(server.pidAt(server.port)));
   const comeBack = async (meanwhile: () => void): Promise<void> => {
     const killedMs = performance.now();
     cluster.kill(name, 'SIGKILL');
     meanwhile();
-    while (server.startedMs(name) < killedMs || !(await hasKeys(server, keys))) {
-      if (performance.now() - killedMs > LONGEST_WAIT_MS) throw new Error(`${name} is not back`);
-      await sleep(LOOK_MS);
-    }
+    const isBack = async (): Promise<boolean> =>
+      server.startedMs(name) > killedMs && (await hasKeys(server, keys));
+    await until(isBack, `return of ${name}`, LOOK_MS);
   };
   const restartSeconds = await secondsOf('restart', () => comeBack(() => undefined));
   const data = join(directory, 'bench', name, 'data');
   const rejoinSeconds = await secondsOf('rejoin', () =>
     comeBack(() => rmSync(data, { recursive: true, force: true })),
   );
-  return [figure(keys), fillSeconds, resident, restartSeconds, rejoinSeconds];
+  return [figure(keys), figure(valueBytes), fillSeconds, resident, restartSeconds, rejoinSeconds];
 }
 
 /** It takes a write, which only a primary does, and has them all. */

@@ -6,6 +6,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
+import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
@@ -13,8 +14,6 @@ const KEYS = 1_000_000;
 const VALUE = 'x'.repeat(500);
 const SHARD = '0001';
 const SECONDS = 30;
-const LOOK_MS = 5;
-const LONGEST_WAIT_MS = 600_000;
 const NAMES = ['latency', 'restart', 'rejoin'];
 /** One after the other, as long as there are writes. */
 const ALWAYS = {
@@ -168,14 +167,4 @@ async function ready(metricsPort: number): Promise<boolean> {
   } catch {
     return false;
   }
-}
-
-/** Waits until `done`; the milliseconds that it took. */
-async function until(done: () => boolean | Promise<boolean>, what: string): Promise<number> {
-  const startMs = performance.now();
-  while (!(await done())) {
-    if (performance.now() - startMs > LONGEST_WAIT_MS) throw new Error(`no ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
-  }
-  return performance.now() - startMs;
 }

@@ -1,4 +1,4 @@
-/** What encryption costs: the same loads with TLS and without, ours with its own certificate for both. */
+/** What encryption costs: the same loads with TLS and without; the peers show our certificate. */
 import {
   compare,
   LEGEND,
@@ -8,7 +8,7 @@ import {
   type Row,
 } from '#bench/load/comparison.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
-import { inMemory, withTls } from '#bench/servers/peers.ts';
+import { withTls } from '#bench/servers/peers.ts';
 import { type Server, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress } from './group.ts';
 import { throughputCase } from './throughput.ts';
@@ -19,9 +19,8 @@ const TLS = 'Holdfast, async, TLS';
 
 const RATIOS: readonly Ratio[] = [
   { heading: 'TLS: ours ÷ Redis', ours: TLS, theirs: 'Redis, TLS' },
-  { heading: 'plain: ours ÷ Redis', ours: PLAIN, theirs: 'Redis, no persistence' },
+  { heading: 'TLS: ours ÷ Valkey', ours: TLS, theirs: 'Valkey, TLS' },
   { heading: 'ours: TLS ÷ plain', ours: TLS, theirs: PLAIN },
-  { heading: 'Redis: TLS ÷ plain', ours: 'Redis, TLS', theirs: 'Redis, no persistence' },
 ];
 
 const NAMES = ['get', 'set'].flatMap((command) => [1, 16, 64].map((at) => `${command}-p${at}`));
@@ -36,10 +35,8 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
     const ours = await holdfast({ ...options, title: TLS, tls: true }).start(`${directory}/tls`);
     servers.push(ours);
     servers.push(await holdfast({ ...options, title: PLAIN }).start(`${directory}/plain`));
-    if (peers.includes('redis-server')) {
-      const theirs = withTls('redis-server', ours.certificate);
-      servers.push(await theirs.start(`${directory}/redis-tls`));
-      servers.push(await inMemory('redis-server').start(`${directory}/redis`));
+    for (const peer of peers) {
+      servers.push(await withTls(peer, ours.certificate).start(`${directory}/${peer}`));
     }
     progress(`started ${servers.map(({ title }) => title).join('; ')}`);
     for (const one of ALL.filter(({ name }) => cases.includes(name))) {

@@ -15,6 +15,7 @@ const GENERATOR = join(import.meta.dirname, 'generator-process.ts');
 const PROBE = join(import.meta.dirname, 'probe-process.ts');
 const SUBSCRIBERS = join(import.meta.dirname, 'subscribers-process.ts');
 const WAITERS = join(import.meta.dirname, 'waiters-process.ts');
+const CROWD = join(import.meta.dirname, 'crowd-process.ts');
 const READER = join(import.meta.dirname, 'reader-process.ts');
 /** Of what is not bounded in time by itself: a fill of many keys, a soak. */
 const LONGEST_MS = 24 * 3_600_000;
@@ -66,6 +67,15 @@ export function connectWaiters(
   { waiters, lists, pushes }: Waiting,
 ): Promise<() => Promise<Observed>> {
   return connectedProcess(WAITERS, port, seconds, waiters, lists, pushes);
+}
+
+/** Has clients come at once, who work from then on. What this resolves with begins to measure. */
+export function connectCrowd(
+  port: number,
+  seconds: number,
+  clients: number,
+): Promise<() => Promise<Observed>> {
+  return connectedProcess(CROWD, port, seconds, clients);
 }
 
 /** Starts a process as in client-process.ts: connecting is no part of the load. */

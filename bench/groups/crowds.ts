@@ -1,0 +1,71 @@
+/**
+ * Does time grow faster than the number of clients? All come at once, each with one SET under way at any time,
+ * and leave at once. Every server syncs a write before it answers.
+ */
+import { withCpu } from '#bench/load/measurement.ts';
+import { connectCrowd } from '#bench/load/run.ts';
+import { figure, table } from '#bench/measure/markdown.ts';
+import { median } from '#bench/measure/median.ts';
+import { until } from '#bench/measure/until.ts';
+import { holdfast } from '#bench/servers/holdfast.ts';
+import { appendAlways } from '#bench/servers/peers.ts';
+import { request } from '#bench/servers/request.ts';
+import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
+import { type Group, type GroupContext, progress, scaled } from './group.ts';
+
+/** The last is for a machine that lets a process open 20,000 files. */
+const SIZES = [1000, 10_000, 19_000];
+const NAMES = SIZES.map((size) => `of-${size / 1000}k`);
+/** For questions. */
+const SPARE_CONNECTIONS = 100;
+const HEAD = ['', 'all are served after, s', 'a second', 'p99, ms', 'CPU, µs', 'gone after, s'];
+
+export const crowds: Group = { name: 'crowds', usual: [], all: NAMES, run };
+
+async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
+  const maxConnections = scaled(Math.max(...SIZES), settings) + SPARE_CONNECTIONS;
+  const nodeOptions = { maxConnections };
+  const ours = holdfast({ title: 'Holdfast', voters: 1, durability: 'sync', nodeOptions });
+  const servers = await startAll<Server>([ours, ...peers.map(appendAlways)], directory);
+  const rows: string[][] = [];
+  try {
+    for (const peer of servers.slice(1)) {
+      await request(peer, ['CONFIG', 'SET', 'maxclients', String(maxConnections)]);
+    }
+    for (const name of cases) {
+      const clients = scaled(SIZES[NAMES.indexOf(name)], settings);
+      const rounds = servers.map((): number[][] => []);
+      for (let round = 0; round < settings.rounds; round++) {
+        for (const [at, server] of servers.entries()) {
+          rounds[at].push(await measure(server, settings.seconds, clients));
+          progress(`crowds: ${name}, ${server.title}: ${rounds[at][round].map(figure).join('; ')}`);
+        }
+      }
+      for (const [at, { title }] of servers.entries()) {
+        const medians = rounds[at][0].map((_, cell) => median(rounds[at].map((one) => one[cell])));
+        rows.push([`${figure(clients)}, ${title}`, ...medians.map(figure)]);
+      }
+    }
+  } finally {
+    await stopAll(servers);
+  }
+  return `Clients that come at once, work without pipelining, and leave at once.\n\n${table(HEAD, rows)}`;
+}
+
+/** The figures of a row; none where the crowd does not get in, as its process has said. */
+async function measure(server: Server, seconds: number, clients: number): Promise<number[]> {
+  const allGone = (): Promise<number> =>
+    until(
+      async () => /^connected_clients:1\r$/m.test(await request(server, ['INFO', 'clients'])),
+      'end of the connections',
+    );
+  const startMs = performance.now();
+  const begin = await connectCrowd(server.port, seconds, clients).catch(() => null);
+  const servedSeconds = (performance.now() - startMs) / 1000;
+  if (begin === null) {
+    await allGone();
+    return HEAD.slice(1).map(() => Number.NaN);
+  }
+  const { perSecond, p99Ms, cpuMicroseconds } = await withCpu(server, begin);
+  return [servedSeconds, perSecond, p99Ms, cpuMicroseconds, (await allGone()) / 1000];
+}
