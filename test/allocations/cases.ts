@@ -33,6 +33,12 @@ export const CASES: readonly AllocationCase[] = [
     mostBytes: NOTHING,
   },
   {
+    name: 'MGET',
+    before: everyKey((i) => ['SET', `{k}${key(i)}`, VALUE]),
+    command: (i) => ['MGET', `{k}${key(i)}`, `{k}${key(i + 1)}`, `{k}${key(i + 2)}`],
+    mostBytes: NOTHING,
+  },
+  {
     name: 'GET of an absent key',
     before: [],
     command: (i) => ['GET', `absent:${i % KEYS}`],

@@ -1,16 +1,17 @@
 /** DEL: deletes keys. UNLINK does the same. */
+import { countKeys } from '#node/commands/each-key.ts';
 import { raise } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 export function deleteKeys(context: CommandContext): void {
-  const { args, keyspace, reply } = context;
-  let deleted = 0;
-  for (let i = 1; i < args.count; i++) {
-    if (!keyspace.delete(args.bytes, args.start(i), args.end(i))) continue;
-    raise(context, 'del', i);
-    deleted++;
-  }
-  reply.integer(deleted);
+  context.reply.integer(countKeys(context, 1, deleteOne));
+}
+
+function deleteOne(context: CommandContext, i: number): boolean {
+  const { args, keyspace } = context;
+  const wasThere = keyspace.delete(args.bytes, args.start(i), args.end(i));
+  if (wasThere) raise(context, 'del', i);
+  return wasThere;
 }
 
 export const del: CommandSpec = {

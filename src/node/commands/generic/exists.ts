@@ -1,12 +1,13 @@
 /** EXISTS: how many of the keys are there. */
+import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ args, keyspace, reply }: CommandContext): void {
-  let there = 0;
-  for (let i = 1; i < args.count; i++) {
-    if (keyspace.inspect(args.bytes, args.start(i), args.end(i)) !== 'none') there++;
-  }
-  reply.integer(there);
+function run(context: CommandContext): void {
+  context.reply.integer(countKeys(context, 1, isThere));
+}
+
+function isThere({ args, keyspace }: CommandContext, i: number): boolean {
+  return keyspace.inspect(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
 export const exists: CommandSpec = {

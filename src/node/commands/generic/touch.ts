@@ -1,14 +1,15 @@
 /** TOUCH: accesses keys, and does nothing else. */
+import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
-function run({ args, keyspace, reply }: CommandContext): void {
-  let there = 0;
+function run(context: CommandContext): void {
   // even of a connection that is not to touch keys (CLIENT NO-TOUCH)
-  keyspace.beginLookUps(true, true);
-  for (let i = 1; i < args.count; i++) {
-    if (keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none') there++;
-  }
-  reply.integer(there);
+  context.keyspace.beginLookUps(true, true);
+  context.reply.integer(countKeys(context, 1, touchOne));
+}
+
+function touchOne({ args, keyspace }: CommandContext, i: number): boolean {
+  return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
 export const touch: CommandSpec = {

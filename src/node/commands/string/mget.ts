@@ -1,15 +1,19 @@
 /** MGET: the values of several strings. */
+import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyValue } from './find-string.ts';
 
 function run(context: CommandContext): void {
+  context.reply.array(context.args.count - 1);
+  countKeys(context, 1, replyOne);
+}
+
+function replyOne(context: CommandContext, i: number): boolean {
   const { args, keyspace, reply } = context;
-  reply.array(args.count - 1);
-  for (let i = 1; i < args.count; i++) {
-    const type = keyspace.find(args.bytes, args.start(i), args.end(i));
-    if (type === 'string') replyValue(context);
-    else reply.null();
-  }
+  const isString = keyspace.find(args.bytes, args.start(i), args.end(i)) === 'string';
+  if (isString) replyValue(context);
+  else reply.null();
+  return isString;
 }
 
 export const mget: CommandSpec = {

@@ -1,4 +1,5 @@
 /** MSET: sets several strings. */
+import { countKeys } from '#node/commands/each-key.ts';
 import { raise } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -10,11 +11,15 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.wrongArity('mset'));
     return;
   }
-  for (let i = 1; i < args.count; i += 2) {
-    setToArgument(context, i, i + 1, 0);
-    raise(context, 'set', i);
-  }
+  countKeys(context, 2, setPair);
   reply.ok();
+}
+
+/** Sets the key of argument `i` to the argument after it. */
+export function setPair(context: CommandContext, i: number): true {
+  setToArgument(context, i, i + 1, 0);
+  raise(context, 'set', i);
+  return true;
 }
 
 export const mset: CommandSpec = {

@@ -1,8 +1,7 @@
 /** MSETNX: sets several strings if none of the keys is there. */
-import { raise } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { setToArgument } from './find-string.ts';
+import { setPair } from './mset.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -16,10 +15,7 @@ function run(context: CommandContext): void {
       return;
     }
   }
-  for (let i = 1; i < args.count; i += 2) {
-    setToArgument(context, i, i + 1, 0);
-    raise(context, 'set', i);
-  }
+  for (let i = 1; i < args.count; i += 2) setPair(context, i);
   reply.integer(1);
 }
 

@@ -1,0 +1,47 @@
+/** Commands with more keys than are fetched ahead at a time, and what comes after them. */
+import { expect, test } from 'vitest';
+import { MOST_KEYS_AHEAD } from '#node/keyspace/look-ahead.ts';
+import { TestHost } from './testing/host.ts';
+
+const COUNTS = [1, 2, MOST_KEYS_AHEAD, MOST_KEYS_AHEAD + 1, 3 * MOST_KEYS_AHEAD + 5];
+
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+
+test.each(COUNTS)('each of %i keys is seen once, in its order', (count) => {
+  const client = new TestHost().connect();
+  const keys = Array.from({ length: count }, (_, i) => `{k}${i}`);
+  expect(client.send('MSET', ...keys.flatMap((key) => [key, `of ${key}`]))).toBe('+OK\r\n');
+  const values = keys.map((key) => bulk(`of ${key}`));
+  expect(keys.map((key) => client.send('GET', key))).toEqual(values);
+  expect(client.send('MGET', ...keys, '{k}none')).toBe(
+    `*${count + 1}\r\n${values.join('')}$-1\r\n`,
+  );
+  expect(client.send('EXISTS', ...keys, '{k}none')).toBe(`:${count}\r\n`);
+  expect(client.send('TOUCH', '{k}none', ...keys)).toBe(`:${count}\r\n`);
+  expect(client.send('DEL', ...keys)).toBe(`:${count}\r\n`);
+  expect(client.send('DBSIZE')).toBe(':0\r\n');
+});
+
+test('a key that is named twice is found as the first time has left it', () => {
+  const client = new TestHost().connect();
+  client.send('MSET', '{k}a', 'short', '{k}b', '1', '{k}a', 'x'.repeat(500));
+  expect(client.send('STRLEN', '{k}a')).toBe(':500\r\n');
+  expect(client.send('EXISTS', '{k}a', '{k}a')).toBe(':2\r\n');
+  expect(client.send('DEL', '{k}a', '{k}b', '{k}a')).toBe(':2\r\n');
+});
+
+test('the next command may have another key where one of the last stood', () => {
+  const host = new TestHost();
+  host.clusterMode = false;
+  const client = host.connect();
+  // the names of all commands in this database are put together in one buffer
+  client.send('SELECT', 1);
+  client.send('MULTI');
+  client.send('MSET', 'a', 1, 'b', 2);
+  // `b` and `e` have as many bytes before them
+  client.send('MGET', 'aaa', 'b');
+  client.send('RENAME', 'a', 'e');
+  client.send('EXEC');
+  expect(client.send('GET', 'e')).toBe(bulk('1'));
+  expect(client.send('GET', 'b')).toBe(bulk('2'));
+});
