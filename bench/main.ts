@@ -17,6 +17,7 @@ import { idle } from './groups/idle.ts';
 import { large } from './groups/large.ts';
 import { memory } from './groups/memory.ts';
 import { moves } from './groups/moves.ts';
+import { porters } from './groups/porters.ts';
 import { profile } from './groups/profile.ts';
 import { pubsub } from './groups/pubsub.ts';
 import { replica } from './groups/replica.ts';
@@ -41,6 +42,7 @@ const GROUPS: readonly Group[] = [
   idle,
   crowds,
   tls,
+  porters,
   memory,
   scaling,
   stalls,

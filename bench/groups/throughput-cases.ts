@@ -33,7 +33,8 @@ const LISTS = 1_000;
 /** Also degrees, north of which is no place. */
 const PLACES = 80;
 const EIGHT_FIELDS = 'f1 1 f2 2 f3 3 f4 4 f5 5 f6 6 f7 7 field VALUE';
-const TEN_KEYS = Array.from({ length: 10 }, (_, at) => `{__same_int__}:${at} VALUE`).join(' ');
+const TEN_KEYS = Array.from({ length: 10 }, (_, at) => `{__same_int__}:${at}`);
+const MSET = `MSET ${TEN_KEYS.map((key) => `${key} VALUE`).join(' ')}`;
 /** A script's place in a template, whose words are parted by spaces. */
 const lua = (text: string): string => text.replaceAll(' ', '\t');
 const sha1 = (text: string): string => createHash('sha1').update(text).digest('hex');
@@ -71,6 +72,18 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
     keys: KEYS,
     sized: true,
     before: { command: `HSET hash:__next_int__ ${EIGHT_FIELDS}`, count: KEYS },
+  },
+  hgetall: {
+    command: 'HGETALL hash:__rand_int__',
+    keys: KEYS,
+    sized: true,
+    before: { command: `HSET hash:__next_int__ ${EIGHT_FIELDS}`, count: KEYS },
+  },
+  lrange: {
+    command: 'LRANGE list:__rand_int__ 0 19',
+    keys: LISTS,
+    sized: true,
+    before: { command: `LPUSH list:__next_int__ ${TWENTY_VALUES}`, count: LISTS },
   },
   lpush: { command: 'LPUSH list:__rand_int__ VALUE', keys: LISTS, sized: true, start: 'empty' },
   lpop: {
@@ -161,7 +174,15 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
     before: { command: `SCRIPT LOAD ${STEPS}`, count: 1 },
   },
   'bullmq-add': { command: addingOfJob, keys: 1, sized: false, start: 'empty' },
-  mset: { command: `MSET ${TEN_KEYS}`, keys: KEYS, sized: true, ownGenerator: true },
+  mset: { command: MSET, keys: KEYS, sized: true, ownGenerator: true },
+  mget: {
+    command: `MGET ${TEN_KEYS.join(' ')}`,
+    keys: KEYS,
+    sized: true,
+    // keys are chosen at random: all but two in a hundred are there then
+    before: { command: MSET, count: 4 * KEYS },
+    ownGenerator: true,
+  },
 };
 
 export interface ThroughputCase {
