@@ -42,22 +42,19 @@ export class Entrance {
 
   /** Begins to accept; resolves with the port. Rejects with the system's error (`EADDRINUSE`…). */
   async open(): Promise<number> {
-    const { port, width } = this.#options;
-    if (width === 1) return await this.#add(port, false);
+    const { host, port, width } = this.#options;
+    if (width === 1) return (await this.#add(host, port, false)).port;
     // only a socket that shares nothing is told that the port is taken
-    if (port !== 0) (await this.#listen(port, false)).close();
-    let shared: number;
+    if (port !== 0) (await this.#listen(host, port, false)).close();
+    const first = await this.#add(host, port, true).catch(() => null);
+    if (first === null) return (await this.#add(host, port, false)).port;
     try {
-      shared = await this.#add(port, true);
-    } catch {
-      return await this.#add(port, false);
-    }
-    try {
-      for (let count = 1; count < width; count++) await this.#add(shared, true);
+      // by its address: a name may lead elsewhere the next time
+      for (let count = 1; count < width; count++) await this.#add(first.address, first.port, true);
     } catch {
       // for want of open files: it is open, and narrower
     }
-    return shared;
+    return first.port;
   }
 
   /** Accepts no more; connections that were accepted go on. */
@@ -66,20 +63,20 @@ export class Entrance {
     for (const server of this.#servers.splice(0)) server.close();
   }
 
-  /** Resolves with the port of the new socket. */
-  async #add(port: number, reusePort: boolean): Promise<number> {
-    const server = await this.#listen(port, reusePort);
+  /** Resolves with where the new socket is. */
+  async #add(host: string, port: number, reusePort: boolean): Promise<AddressInfo> {
+    const server = await this.#listen(host, port, reusePort);
     const address = server.address() as AddressInfo;
     if (this.#closed) server.close();
     else this.#servers.push(server);
-    return address.port;
+    return address;
   }
 
-  async #listen(port: number, reusePort: boolean): Promise<Server> {
+  async #listen(host: string, port: number, reusePort: boolean): Promise<Server> {
     const server = createServer(this.#options, this.#accept);
     // EMFILE and the like while accepting: the client sees a refused connection, we go on
     server.on('error', () => undefined);
-    server.listen({ host: this.#options.host, port, backlog: BACKLOG, reusePort });
+    server.listen({ host, port, backlog: BACKLOG, reusePort });
     await once(server, 'listening');
     return server;
   }
