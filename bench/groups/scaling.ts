@@ -8,6 +8,7 @@ import { middle } from '#bench/load/comparison.ts';
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill } from '#bench/load/run.ts';
 import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
+import { untilQuiet } from '#bench/measure/until.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
@@ -105,9 +106,13 @@ async function measureSize(
 ): Promise<Outcome> {
   await request(server, ['FLUSHALL']);
   await fill(server, [before], size, size);
+  // the snapshot that a fill sets off is not what is measured
+  await untilQuiet(server.pids()[0]);
   const load = { command, connections: CONNECTIONS, pipeline: PIPELINE, keys: size };
   const paced = new PacedBenchmark(server, load);
   await paced.learn();
+  // a round that does not count, for the compiler
+  await paced.run(2 * seconds);
   const outcomes: Outcome[] = [];
   for (let round = 0; round < rounds; round++) {
     outcomes.push(await withCpu(server, () => paced.run(seconds)));
