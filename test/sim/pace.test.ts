@@ -1,6 +1,7 @@
 /** A member at rest is woken for what time brings, and for little else. */
 import { expect, test } from 'vitest';
 import { TICK_MS } from '#node/shard/pace.ts';
+import { ask } from './ask.ts';
 import type { SimMember } from './member.ts';
 import { SimShard } from './shard.ts';
 
@@ -42,4 +43,16 @@ test('members at rest tick a tenth as often, and are awake for expiry, deadlines
   client.command('SET', 'k', 'v');
   pass(2 * TICK_MS + WAY_MS);
   expect(client.replies.at(-1)).toBe('OK');
+});
+
+test('a log member that fetches a snapshot does not rest, though nobody writes any more', () => {
+  const limits = { snapshotLogBytes: 16 << 20 };
+  const timing = { electionTimeoutMs: 400, maxStallMs: 5000 };
+  const shard = new SimShard({ seed: 331, kinds: ['data', 'data', 'log'], limits, ...timing });
+  const client = shard.connect(shard.ready());
+  const files = shard.members[2].disk.snapshots;
+  // 64 pieces: over half a second at the pace of a busy member, over three at that of one at rest
+  for (let i = 0; i < 257; i++) ask(shard, client, 'SET', `k${i}`, 'x'.repeat(64 << 10));
+  shard.world.runUntil(shard.world.nowMs + 2500);
+  expect(files.files.at(-1)?.sizeBytes).toBeGreaterThan(15 << 20);
 });

@@ -49,6 +49,7 @@ function restOf(member: Member, nowMs: number): number {
     scripts.paused ||
     host.pause.isOn(nowMs) ||
     snapshots.making ||
+    snapshots.fetching ||
     slotMoves.moves.active ||
     slotMoves.ledger.coming.size > 0;
   if (isBusy) return 0;

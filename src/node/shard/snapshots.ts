@@ -127,6 +127,11 @@ export class Snapshots {
     return this.#making !== null;
   }
 
+  /** A file is on its way here; ticks ask for its pieces. */
+  get fetching(): boolean {
+    return this.#fetch !== null;
+  }
+
   /** Files that are whole and durable, ascending by index. */
   get files(): readonly SnapshotFile[] {
     return this.#options.files.files;
