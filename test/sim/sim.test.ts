@@ -48,6 +48,7 @@ test.each([
   ],
   [505597, 'a disk is set back and nobody writes: only heartbeats can find it out'],
   [11071, 'the newest snapshot of the only member that has one is damaged'],
+  [41, 'connections are closed for an early MULTI, again and again, and nothing behind it runs'],
   [227, 'MULTI comes before a member knows its users, and what it was to queue after'],
   [2100358, 'a member of the released version leads newer ones'],
 ])('seed %i: %s', (seed) => {

@@ -436,6 +436,10 @@ export function converse(
   };
   connection.onClosed = () => {
     trouble = true;
+    // closed for a MULTI or WATCH that came too early: nothing behind it may have run, so none of it is unknown
+    const [first] = replies;
+    const isTooEarly = first instanceof ReplyError && first.line.startsWith('LOADING');
+    if (isTooEarly && replies.length === 1) at = burst.length;
     end();
   };
   world.after(PATIENCE_MS, () => {
