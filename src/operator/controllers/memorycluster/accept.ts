@@ -10,6 +10,7 @@ import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
 import { parseQuantity } from '#operator/api/quantity.ts';
 import { fieldAt, isRecord, listAt, stringAt } from '#operator/kube/object.ts';
 import type { KubeObject } from '#operator/kube/object.ts';
+import { zoneSpreadOf } from '#operator/resources/affinity.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#operator/resources/member.ts';
 import {
@@ -102,7 +103,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
   refusals.push(...tooSmall);
   const asked = spec.topology.zoneSpread;
   const zones = usableZones(spec.topology.zones, observed.zones);
-  const zoneSpread = effective?.zoneSpread ?? decideZoneSpread(asked, zones);
+  const zoneSpread = builtZoneSpread(built, asked) ?? decideZoneSpread(asked, zones);
   if (asked !== undefined && asked !== zoneSpread) {
     refusals.push({
       reason: 'ChangeNotSupported',
@@ -320,6 +321,18 @@ function decideWindow(
   if (asked !== '' && windowMinutes(asked, 10_080) >= 60) return asked;
   const before = asked === '' ? '' : (effective?.maintenanceWindow ?? '');
   return before || windowFor(object.metadata.uid ?? '');
+}
+
+/**
+ * undefined where no member was made yet. Members are made before the status is first written, and may outlive it: to
+ * decide anew would restart them all, and bind some to zones where their volumes are not.
+ */
+function builtZoneSpread(
+  { effective, sets }: Built,
+  asked: ZoneSpread | undefined,
+): ZoneSpread | undefined {
+  if (effective?.zoneSpread !== undefined || sets.length === 0) return effective?.zoneSpread;
+  return sets.map(zoneSpreadOf).find((spread) => spread !== undefined) ?? asked ?? 'Disabled';
 }
 
 /** What the members run, when the status that pinned it was lost. */

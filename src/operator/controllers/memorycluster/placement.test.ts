@@ -8,6 +8,7 @@ import {
   created,
   NOW,
   running,
+  serving,
   withApplied,
   withChangedClaims,
   withMember,
@@ -97,4 +98,46 @@ test('a volume that was made in another zone than its member was given draws the
   expect(waiting.zones[`${name}-1`]).toBeUndefined();
   const found = placement(look(applied, { zone: 'zone-b', unschedulable: '' }));
   expect(found.zones[`${name}-1`]).toBe('zone-b');
+});
+
+test.each([
+  ['Disabled', []],
+  ['Preferred', ['zone-a', 'zone-c']],
+  ['Required', ['zone-a', 'zone-b', 'zone-c']],
+] as const)(
+  'members that were made with zoneSpread %s keep it without a status, whatever zones there are by then',
+  (zoneSpread, zones) => {
+    const base = running();
+    const bare = { ...base, live: new Map(), zones };
+    const made = withChangedClaims(withApplied(bare, plan(bare, NOW).actions), withVolume);
+    const members = created().members;
+    for (const later of [[], ['zone-a', 'zone-c'], base.zones]) {
+      const observed = { ...made, members, zones: later };
+      expect(plan(observed, NOW).status.effective?.zoneSpread).toBe(zoneSpread);
+      expect(placement(observed).sets).toEqual([]);
+    }
+  },
+);
+
+test('a voter that is bound to another zone than that of its volume goes to its volume', () => {
+  const name = 'shop-0001-l01';
+  const base = withChangedClaims(serving(), (claim) => {
+    const { metadata } = withVolume(claim);
+    if (metadata.name !== `${name}-1`) return withVolume(claim);
+    const annotations = { ...metadata.annotations, 'volume.kubernetes.io/selected-node': 'node-b' };
+    return { ...withVolume(claim), metadata: { ...metadata, annotations } };
+  });
+  // It runs, so its volume can be had in both.
+  expect(placement(base)).toEqual({ zones: ZONES, sets: [], restarted: [] });
+  const { pod, ...facts } = changed(base, name, {});
+  const unschedulable = "1 node(s) didn't match PersistentVolume's node affinity";
+  const pending = pod && { ...pod, ip: '', ready: false, zone: '', unschedulable };
+  const stuck = withMember(base, { ...facts, status: null, pod: pending });
+  const { zones, sets, restarted } = placement(stuck);
+  expect(zones).toEqual({ ...ZONES, [`${name}-1`]: 'zone-b' });
+  expect(JSON.stringify(sets)).toContain('"values":["zone-b"]');
+  expect(restarted).toEqual([`${name}-0`]);
+  // Of a node that is gone nobody knows the zone.
+  const nodes = new Map([...base.nodes].filter(([node]) => node !== 'node-b'));
+  expect(placement({ ...stuck, nodes })).toEqual({ zones: ZONES, sets: [], restarted: [] });
 });

@@ -34,11 +34,7 @@ export function placeMembers(
       }
       return true;
     }
-    const pod = observed.members.get(member.name)?.pod ?? null;
-    // Some classes make a volume before there is a pod, in a zone of their own choice.
-    const isElsewhere =
-      !observed.records.has(member.shard) && VOLUME_ELSEWHERE.test(pod?.unschedulable ?? '');
-    const place = isElsewhere ? '' : zone || (pod?.zone ?? '');
+    const place = zoneOfVolume(observed, member, claim);
     if (place !== '') fixed.set(member.name, place);
     return place !== '';
   });
@@ -46,6 +42,17 @@ export function placeMembers(
   const leaving = roster.filter((member) => member.leaving === true && zoneOf(claimOf(member)));
   if (leaving.length === 0) return assigned;
   return new Map([...assigned, ...leaving.map((one) => [one.name, zoneOf(claimOf(one))] as const)]);
+}
+
+/** Of a volume that is somewhere: what its claim says, unless the scheduler does not find it there; '' when unknown. */
+function zoneOfVolume(observed: Observed, member: Member, claim: KubeObject | undefined): string {
+  const pod = observed.members.get(member.name)?.pod ?? null;
+  const noted = zoneOf(claim) || (pod?.zone ?? '');
+  if (!VOLUME_ELSEWHERE.test(pod?.unschedulable ?? '')) return noted;
+  const ofNode = observed.nodes.get(chosenNode(claim)) ?? '';
+  if (ofNode !== '') return ofNode;
+  // Some classes make a volume before there is a pod, in a zone of their own choice.
+  return observed.records.has(member.shard) ? noted : '';
 }
 
 function zoneOf(claim: KubeObject | undefined): string {
