@@ -117,7 +117,8 @@ export class Namespace {
       );
       const waiting = status.shards.filter(({ state }) => state !== 'available');
       if (open.length === 0 && waiting.length === 0) return true;
-      throw new Error(JSON.stringify({ open, waiting }));
+      const stalled = status.conditions.find(({ type }) => type === 'Stalled');
+      throw new Error(JSON.stringify({ stalled, open, waiting }));
     });
   }
 

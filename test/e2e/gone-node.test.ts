@@ -7,7 +7,10 @@ import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { driver } from './choose-driver.ts';
 import { underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { eventually, kubectl, sleep } from './shell.ts';
+
+/** For so long a reading of the nodes serves the operator when it chooses zones. */
+const NODES_READ_MS = 1000;
 
 const cluster = driver();
 let namespace: Namespace;
@@ -77,4 +80,24 @@ test('a member whose node is gone gets a new volume on another one', async () =>
     await eventually('the node is back', 60_000, () => kubectl(['get', 'node', node]));
     await kubectl(['wait', `node/${node}`, '--for=condition=Ready', '--timeout=60s']);
   }
+});
+
+test('a cluster that is made right after a zone has come is spread over it', async () => {
+  const node = await nodeOf('shop-0001-l01');
+  const spreadOf = async (name: string): Promise<string> => {
+    await namespace.apply(memoryCluster(name, { suspend: true }));
+    return eventually(`${name} is seen`, 60_000, async () => {
+      const { status } = await namespace.cluster(name);
+      return status.effective?.zoneSpread;
+    });
+  };
+  await kubectl(['cordon', node]);
+  try {
+    await sleep(NODES_READ_MS);
+    expect(await spreadOf('before')).toBe('Preferred');
+  } finally {
+    await kubectl(['uncordon', node]);
+  }
+  await sleep(NODES_READ_MS);
+  expect(await spreadOf('after')).toBe('Required');
 });

@@ -10,6 +10,8 @@ import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const FRESH_MS = 60_000;
+/** For whoever chooses zones for good. Those who ask at about one time share a reading. */
+const JUST_NOW_MS = 1000;
 /** A node has some 10 KB, most of it the images that are there: only so many are in memory at a time. */
 const PAGE = 100;
 
@@ -23,9 +25,10 @@ export class NodeReader {
     this.#client = client;
   }
 
-  /** By name, at most a minute old. */
-  async read(): Promise<ReadonlyMap<string, NodeFacts>> {
-    if (performance.now() - this.#readAtMs < FRESH_MS) return this.#nodes;
+  /** By name, at most a minute old; a second for who `chooses` zones, which a node that has just come must be among. */
+  async read(chooses = false): Promise<ReadonlyMap<string, NodeFacts>> {
+    const ageMs = performance.now() - this.#readAtMs;
+    if (ageMs < (chooses ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;
     this.#reading ??= this.#list().finally(() => {
       this.#reading = null;
     });

@@ -74,7 +74,6 @@ export async function observe(
       live.set(`${kind}/${found.metadata.name}`, found);
     }
   }
-  const nodes = await tools.nodes.read();
   const recorded = recordsOf(live, name, uid);
   const previous = cluster.ok
     ? cluster.value.status
@@ -83,6 +82,9 @@ export async function observe(
   const roster = cluster.ok ? rosterOf(known, cluster.value.spec) : [];
   const names = roster.map((member) => member.name);
   const running = roster.filter((member) => live.has(`StatefulSet/${member.name}`));
+  // Only for a spec that is new: one that waits for long must not have all nodes read again and again.
+  const isUnseen = previous?.observedGeneration !== object.metadata.generation;
+  const nodes = await tools.nodes.read(isUnseen && running.length < roster.length);
   const certificates = await tools.certificates.facts(object, cluster, roster, running);
   const pods = new Map(
     world.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
