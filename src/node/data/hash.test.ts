@@ -105,6 +105,26 @@ test('a small hash is a map in the order of first setting', () => {
   }
 });
 
+test('a field is found within and after runs of pairs of one size, and not past the last', () => {
+  const checked = new Checked(new Arena());
+  // the same length of field, of value, and of both together
+  const sizes = [
+    [6, 2],
+    [6, 3],
+    [5, 4],
+    [6, 3],
+  ];
+  for (const [run, [fieldLength, valueLength]] of sizes.entries()) {
+    for (let i = 0; i < 3; i++) {
+      checked.set(`${run}${i}`.padEnd(fieldLength, 'f'), `${run}${i}`.padEnd(valueLength, 'v'));
+    }
+  }
+  for (const [field, value] of checked.model) expect(checked.get(field)).toBe(value);
+  // its bytes are still in the block
+  checked.delete('32ffff');
+  expect(checked.get('32ffff')).toBeUndefined();
+});
+
 test('a hash is a map beyond 10^5 fields and down to none', () => {
   const seed = 5;
   const random = new Prng(seed);

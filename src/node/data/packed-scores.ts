@@ -62,14 +62,17 @@ export class PackedScores {
     let at = base + HEADER + MEMBER;
     for (let rank = 0; rank < count; rank++) {
       const size = own[at - 1];
-      if (size === length && tailOf(ownView, at, length) === tail) {
-        if (sameBytes(ownView, at, view, start, length)) {
-          this.rank = rank;
-          this.offset = at - MEMBER - base;
-          return true;
-        }
+      if (size !== length) {
+        at += size + MEMBER;
+        continue;
       }
-      at += size + MEMBER;
+      if (tailOf(ownView, at, length) === tail && sameBytes(ownView, at, view, start, length)) {
+        this.rank = rank;
+        this.offset = at - MEMBER - base;
+        return true;
+      }
+      // not by `size`: this is known before that is read, so the processor runs ahead
+      at += length + MEMBER;
     }
     return false;
   }

@@ -48,19 +48,26 @@ export class Packed {
 
   /** The pair whose field is bytes[start, end). */
   find(root: number, bytes: Uint8Array, start: number, end: number): number {
-    const held = this.#arena.bytes[root >>> CHUNK_SHIFT];
     const heldView = this.#arena.views[root >>> CHUNK_SHIFT];
     const view = viewOf(bytes);
     const length = end - start;
     const tail = tailOf(view, start, length);
     const stop = this.end(root);
     for (let pair = this.first(root); pair < stop; ) {
-      const from = pair + PAIR_HEADER;
-      const fieldLength = held[pair];
-      if (fieldLength === length && tailOf(heldView, from, length) === tail) {
-        if (sameBytes(heldView, from, view, start, length)) return pair;
+      const lengths = heldView.getUint16(pair, true);
+      const step = (PAIR_HEADER + (lengths & 0xff) + (lengths >>> 8)) | 0;
+      if ((lengths & 0xff) !== length) {
+        pair = (pair + step) | 0;
+        continue;
       }
-      pair = from + fieldLength + held[pair + 1];
+      // a step that stays is known before the next lengths are read, so the processor runs ahead
+      do {
+        const from = (pair + PAIR_HEADER) | 0;
+        if (tailOf(heldView, from, length) === tail) {
+          if (sameBytes(heldView, from, view, start, length)) return pair;
+        }
+        pair = (pair + step) | 0;
+      } while (pair < stop && heldView.getUint16(pair, true) === lengths);
     }
     return -1;
   }
