@@ -2,8 +2,6 @@
  * Where the pod of a member may and should run. Its zone is the operator's decision, not the
  * scheduler's: a volume waits for its first consumer, so the pod decides where the data will be for good.
  */
-import { fieldAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { LABELS } from './names.ts';
 
@@ -34,14 +32,6 @@ export function affinity(
       ],
     },
   };
-}
-
-/** What the StatefulSet of a member was made with; undefined for one that has no zone, where that does not show. */
-export function zoneSpreadOf(set: KubeObject): ZoneSpread | undefined {
-  const node = fieldAt(set, 'spec', 'template', 'spec', 'affinity', 'nodeAffinity');
-  if (node === undefined) return undefined;
-  const isPinned = fieldAt(node, 'requiredDuringSchedulingIgnoredDuringExecution') !== undefined;
-  return isPinned ? 'Required' : 'Preferred';
 }
 
 function apart(weight: number, matchLabels: Readonly<Record<string, string>>): object {

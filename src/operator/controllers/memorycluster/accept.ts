@@ -10,7 +10,6 @@ import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
 import { parseQuantity } from '#operator/api/quantity.ts';
 import { fieldAt, isRecord, listAt, stringAt } from '#operator/kube/object.ts';
 import type { KubeObject } from '#operator/kube/object.ts';
-import { zoneSpreadOf } from '#operator/resources/affinity.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#operator/resources/member.ts';
 import {
@@ -332,7 +331,15 @@ function builtZoneSpread(
   asked: ZoneSpread | undefined,
 ): ZoneSpread | undefined {
   if (effective?.zoneSpread !== undefined || sets.length === 0) return effective?.zoneSpread;
-  return sets.map(zoneSpreadOf).find((spread) => spread !== undefined) ?? asked ?? 'Disabled';
+  return sets.map(liveZoneSpread).find((spread) => spread !== undefined) ?? asked ?? 'Disabled';
+}
+
+/** What the StatefulSet of a member was made with; undefined for one that has no zone, where that does not show. */
+function liveZoneSpread(set: KubeObject): ZoneSpread | undefined {
+  const node = fieldAt(set, 'spec', 'template', 'spec', 'affinity', 'nodeAffinity');
+  if (node === undefined) return undefined;
+  const isPinned = fieldAt(node, 'requiredDuringSchedulingIgnoredDuringExecution') !== undefined;
+  return isPinned ? 'Required' : 'Preferred';
 }
 
 /** What the members run, when the status that pinned it was lost. */
