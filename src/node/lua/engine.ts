@@ -154,6 +154,11 @@ export class LuaEngine {
     return this.#lua.used();
   }
 
+  /** A script is paused: until it ends, nothing else can be compiled or run here. */
+  get paused(): boolean {
+    return this.#state === 'paused';
+  }
+
   /** The functions of the library that was loaded last. */
   get registered(): readonly LuaFunction[] {
     return this.#registered;

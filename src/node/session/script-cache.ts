@@ -163,6 +163,8 @@ export class ScriptCache implements ScriptsPort {
 
   /** Null, with the error as the reply, when it is no Lua. */
   #compile(script: Script, reply: ReplyWriter): ScriptCall | null {
+    // An interpreter with a paused script cannot compile. That script keeps it, and the cache starts a new one.
+    if (this.#engine?.paused === true) this.#drop();
     const engine = (this.#engine ??= this.#runner.scripts.newEngine());
     const handle = engine.compile(script.source.subarray(script.from), script.sha1);
     if (handle === 0) {

@@ -153,6 +153,19 @@ test('a long script is paused: others wait, then are refused, and it can be kill
   expect(other.send('GET', 'k')).toBe('$-1\r\n');
 });
 
+test('SCRIPT LOAD compiles a new script while another script is paused', () => {
+  const host = slowHost();
+  const [client, other] = [host.connect(), host.connect()];
+  other.send('SCRIPT', 'LOAD', 'return 6');
+  expect(client.send('EVAL', 'for i = 1, 1e6 do end return 5', 0)).toBe('');
+  expect(other.send('SCRIPT', 'LOAD', 'return 7')).toContain(sha1('return 7'));
+  expect(other.send('SCRIPT', 'LOAD', 'return (')).toMatch(/^-ERR Error compiling script/);
+  while (host.runner.scripts.paused) host.runner.resumeScript();
+  expect(client.connection.take()).toBe(':5\r\n');
+  expect(other.send('EVALSHA', sha1('return 6'), 0)).toBe(':6\r\n');
+  expect(other.send('EVALSHA', sha1('return 7'), 0)).toBe(':7\r\n');
+});
+
 test('a script that is killed has never written, and nobody learns of it', () => {
   const host = slowHost();
   host.keyspace.events.flags = parseEventClasses('KEA') ?? 0;
