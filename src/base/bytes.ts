@@ -113,8 +113,8 @@ const LONGEST_LEB128 = 8;
  * the whole of its buffer, and nobody may look into it again. Small ones are left to the collector, because the
  * first buffer that is detached makes all access to all arrays a little slower.
  */
-export function discardLarge(bytes: Uint8Array<ArrayBuffer>): void {
-  if (bytes.length > KEPT_BYTES) bytes.buffer.transfer(0);
+export function discardLarge(bytes: ArrayBufferView<ArrayBuffer>): void {
+  if (bytes.byteLength > KEPT_BYTES) bytes.buffer.transfer(0);
 }
 
 /**

@@ -3,6 +3,7 @@
  * arguments; 1: something that the member must not go on after (a failed sync, a broken invariant).
  */
 import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { type Logger, pino } from 'pino';
 import { parseArguments, renderHelp } from '#node/config/arguments.ts';
@@ -31,8 +32,14 @@ function readVersion(): string {
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version;
 }
 
+/** The cgroup's memory limit; 0 if there is none. An unlimited cgroup reports a huge number. */
+function containerBytes(): number {
+  const bytes = process.constrainedMemory();
+  return bytes < totalmem() ? bytes : 0;
+}
+
 function main(): void {
-  const parsed = parseArguments(process.argv.slice(2));
+  const parsed = parseArguments(process.argv.slice(2), containerBytes());
   if ('help' in parsed) {
     process.stdout.write(`${renderHelp()}\n`);
     return;

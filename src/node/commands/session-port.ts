@@ -4,6 +4,7 @@ import type { User } from '#node/acl/users.ts';
 import type { Subscribed, SubscriptionKind } from '#node/pubsub/subscriptions.ts';
 import type { BlockedCommand } from './blocked-command.ts';
 import type { TrackingMode, TrackingState } from './connection/tracking-mode.ts';
+import type { CommandLimits } from './memory-limits.ts';
 
 export type ReplyMode = 'on' | 'off' | 'skip';
 
@@ -11,6 +12,8 @@ export interface SessionPort {
   /** CLIENT ID: unique for the life of the process, rising. */
   readonly id: number;
   readonly protocol: 2 | 3;
+  /** The memory that one command may use. */
+  readonly limits: CommandLimits;
   /** Name of the authenticated user, or '' before authentication. */
   readonly userName: string;
   /** The user whose rights the connection has. */

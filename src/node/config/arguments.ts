@@ -2,6 +2,7 @@
  * Process arguments: `--kebab-case value` or `--kebab-case=value`, each option at most once. Errors are
  * values that name option, value and rule, so that whoever reads the pod's log knows what to change.
  */
+import { sizedDefaults } from './budget.ts';
 import { kebabCase } from './option.ts';
 import { OPTION_GROUPS, OPTION_KEYS, optionRow } from './options.ts';
 import type { OptionKey, Options } from './options.ts';
@@ -23,8 +24,11 @@ export function optionKey(name: string): OptionKey | undefined {
   return KEY_OF_NAME.get(name);
 }
 
-/** Reads what stands after the script's name on the command line. */
-export function parseArguments(args: readonly string[]): ParsedArguments {
+/**
+ * Reads the arguments that follow the script's name.
+ * @param containerBytes the cgroup's memory limit, or 0 for none. If it is omitted, no default is derived.
+ */
+export function parseArguments(args: readonly string[], containerBytes?: number): ParsedArguments {
   if (args.includes('--help')) return { help: true };
   const errors: string[] = [];
   const given = new Map<OptionKey, string>();
@@ -42,7 +46,7 @@ export function parseArguments(args: readonly string[]): ParsedArguments {
     else if (given.has(key)) errors.push(`${flag} is given twice`);
     else given.set(key, value);
   }
-  return finish(given, errors);
+  return finish(given, errors, containerBytes);
 }
 
 /** All defaults with `values` over them: for tests and for embedding. `values` are not checked. */
@@ -113,6 +117,8 @@ export function renderOptions(): string {
     '',
     'The last table is also what `spec.parameters` of a `MemoryCluster` takes: a change reaches all members at once, without a',
     'restart.',
+    '',
+    'A small member lowers the defaults of several limits to fit its memory; [LIMITS.md](LIMITS.md) lists them.',
   ];
   for (const { title, rows } of OPTION_GROUPS) {
     lines.push('', `## ${title}`, '');
@@ -135,7 +141,11 @@ function printed(key: OptionKey): string {
   return row.print(row.default);
 }
 
-function finish(given: ReadonlyMap<OptionKey, string>, errors: string[]): ParsedArguments {
+function finish(
+  given: ReadonlyMap<OptionKey, string>,
+  errors: string[],
+  containerBytes?: number,
+): ParsedArguments {
   const options: Record<string, unknown> = {};
   for (const key of OPTION_KEYS) {
     const row = optionRow(key);
@@ -150,6 +160,11 @@ function finish(given: ReadonlyMap<OptionKey, string>, errors: string[]): Parsed
     else options[key] = parsed.value;
   }
   if (errors.length > 0) return { errors };
+  if (containerBytes !== undefined) {
+    for (const [key, value] of Object.entries(sizedDefaults(options as Options, containerBytes))) {
+      if (!given.has(key as OptionKey) || options[key] === 0) options[key] = value;
+    }
+  }
   const together = checkTogether(options as Options);
   return together.length > 0 ? { errors: together } : { options: options as Options };
 }

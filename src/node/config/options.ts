@@ -146,6 +146,13 @@ const ENGINE = {
     zeroMeans: 'no limit',
     why: 'Bytes of keys and values at which commands that take memory are refused; set by the operator from the memory limit.',
   }),
+  memoryLimit: bytesOption({
+    default: 0,
+    min: 64 * MIB,
+    max: 4096 * GIB,
+    zeroMeans: 'automatic',
+    why: 'Memory of the whole member. The limits on values, replies, clients and log buffers are derived from it (LIMITS.md). Automatic: the size that maxmemory implies, or the cgroup limit if that is lower.',
+  }),
   durability: choiceOption({
     of: ['sync', 'async'],
     default: 'sync',
@@ -371,7 +378,7 @@ const PARAMETERS = {
     max: 2 * GIB - MIB,
     scope: 'cluster',
     change: 'live',
-    why: 'Largest single argument or value.',
+    why: 'Largest single argument or value. The default is lowered to fit a small member (LIMITS.md).',
   }),
   clientQueryBufferLimit: bytesOption({
     default: GIB,
@@ -379,7 +386,7 @@ const PARAMETERS = {
     max: 2 * GIB - MIB,
     scope: 'cluster',
     change: 'live',
-    why: 'Bytes of one unfinished command before its client is closed.',
+    why: 'Largest command or transaction; a client that sends more is closed. The default is lowered to fit a small member (LIMITS.md).',
   }),
   clientOutputBufferLimitPubsubHardLimit: bufferOption(
     32 * MIB,

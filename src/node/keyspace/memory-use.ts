@@ -25,6 +25,11 @@ const SPARE_CHUNKS = 288;
 /** Below this nothing fits, as in Redis, which takes more when it is empty: a limit of 1 forbids to write. */
 const LEAST_LIMIT_BYTES = 1024;
 
+/** The most that keys and values may take together with those that are deleted but not freed yet. */
+export function mostHeldBytes(limitBytes: number): number {
+  return limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
+}
+
 export class MemoryUse {
   readonly #store: Store;
   /** What an empty index takes. */
@@ -96,7 +101,7 @@ export class MemoryUse {
    */
   mayGoOn(limitBytes: number): boolean {
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
-    return this.heldBytes <= limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
+    return this.heldBytes <= mostHeldBytes(limitBytes);
   }
 
   /** Bytes that a record takes, with its value. */

@@ -408,3 +408,19 @@ export const PROTOCOL_ERRORS = {
   /** Redis closes without a word here (client-query-buffer-limit); we say why. */
   requestTooBig: 'ERR Protocol error: request exceeds the query buffer limit',
 } as const;
+
+/** Refusals by the memory budget. Each names the limit and the fix; sizes are in bytes. */
+export const MEMORY_ERRORS = {
+  string: (limit: number): string =>
+    `ERR string exceeds maximum allowed size (${limit} bytes on a member of this size); split the value or give the member more memory`,
+  argument: (limit: number): string =>
+    `ERR Protocol error: invalid bulk length: the limit is ${limit} bytes on a member of this size; split the value or give the member more memory`,
+  reply: (limit: number): string =>
+    `ERR reply exceeds the limit of ${limit} bytes; read the data in parts or give the member more memory`,
+  write: (limit: number): string =>
+    `ERR write exceeds the limit of ${limit} bytes of log for one command, transaction or script; split it or give the member more memory`,
+  growth: (needed: number, maxmemory: number): string =>
+    `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
+  keys: (limit: number): string =>
+    `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; name fewer`,
+} as const;

@@ -8,6 +8,7 @@ import type { User } from '#node/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
+import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import type { ClientConnection } from './connection.ts';
@@ -93,6 +94,10 @@ export abstract class ClientState {
 
   get protocol(): 2 | 3 {
     return this.output.protocol;
+  }
+
+  get limits(): CommandLimits {
+    return this.host.limits;
   }
 
   get userName(): string {

@@ -13,6 +13,7 @@ import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -47,12 +48,8 @@ export type Refusal =
   /** Run it later: the session keeps the command and goes on with it when `Session.resume` is called. */
   | { readonly kind: 'park' };
 
-export interface SessionLimits {
-  /** Most bytes of one argument (`proto-max-bulk-len`). */
-  readonly bulkBytes: number;
-  /** Most bytes of one unfinished request and of what is queued in MULTI (`client-query-buffer-limit`). */
-  readonly queryBufferBytes: number;
-  /** The same before authentication. */
+export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryBufferBytes'> {
+  /** Most bytes of one unfinished request before authentication. */
   readonly unauthenticatedQueryBufferBytes: number;
   /** Withheld and unsent reply bytes of one connection above which its session stops reading (rule W9). */
   readonly withheldReplyBytes: number;
@@ -83,7 +80,7 @@ export interface SessionHost {
   readonly lua: LuaParts;
   /** All connections by their ids. */
   readonly sessions: ReadonlyMap<number, Session>;
-  readonly limits: SessionLimits;
+  readonly limits: SessionLimits & CommandLimits;
   readonly statistics: CommandStatistics;
   readonly aclLog: AclLog;
   /** Replaced as a whole when a SETTINGS entry is applied; then `Session.usersChanged` of every session is called. */

@@ -18,6 +18,7 @@ import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { RequestDecoder } from '#node/resp/decoder.ts';
+import { MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { admit, admitKnown } from './admission.ts';
 import { ClientState } from './client-state.ts';
@@ -238,12 +239,24 @@ export class Session extends ClientState implements SessionPort {
     return unrun.bytes.subarray(0, unrun.length);
   }
 
-  /** Ends the connection: a reply was larger than any may be, and stands in the output from `from` on in part. */
-  overflow(from: number): void {
-    const { writer } = this.output;
+  /**
+   * Discards a reply that exceeded the limit and begins at `from`. The client gets an error instead, which waits for
+   * `awaited` as the reply would have. If the command has changed keys, an error would wrongly report that it failed,
+   * so the connection is closed.
+   */
+  overflow(from: number, awaited = this.host.newestBatch, hasWritten = true): void {
+    const { output } = this;
+    const { writer } = output;
     writer.truncate(from);
     writer.overflowed = false;
-    this.abort();
+    if (!hasWritten) writer.error(MEMORY_ERRORS.reply(this.host.limits.replyBytes));
+    if (hasWritten || writer.overflowed) {
+      writer.overflowed = false;
+      this.cutOff();
+      return;
+    }
+    this.host.statistics.countError('ERR');
+    output.finish(from, awaited);
   }
 
   // Consuming input.

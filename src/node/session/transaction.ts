@@ -42,6 +42,11 @@ export class Transaction {
     return this.entries.some((entry) => entry.touchesKeyspace);
   }
 
+  /** The arguments of the queued command with this index. They are valid until the next call. */
+  argsAt(index: number): Arguments {
+    return this.args[index];
+  }
+
   /** Queues a copy of the command. */
   add(entry: CommandEntry, args: Arguments): void {
     const copy = args.copy();

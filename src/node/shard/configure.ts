@@ -1,13 +1,15 @@
 /** From the option table to what the member and its Raft core are told. */
+import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import { ServerSettings } from '#node/commands/server/settings.ts';
 import { engineOf } from '#node/commands/server/version.ts';
+import { budgetOf, type MemoryBudget } from '#node/config/budget.ts';
 import { printParameters, withParameters } from '#node/config/parameters.ts';
 import type { Options } from '#node/config/options.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import { PUSH_LIMITS } from '#node/session/pushes.ts';
-import type { MemberOptions } from './options.ts';
+import type { MemberLimits, MemberOptions } from './options.ts';
 import type { Ownership } from './ownership.ts';
 
 const MIB = 1024 * 1024;
@@ -38,6 +40,7 @@ export function memberOptionsOf(
   'clusterMode' | 'durability' | 'engine' | 'limits' | 'parameters' | 'reads' | 'sessionLimits'
 > {
   const clusterMode = options.clusterMode === 'yes' || !isWhole;
+  const budget = budgetOf(options);
   return {
     clusterMode,
     durability: options.durability,
@@ -55,20 +58,41 @@ export function memberOptionsOf(
       leaderlessParkMs: options.electionTimeoutMs * (clusterMode ? PATIENCE : PLAIN_PATIENCE),
       replicaMaxStalenessMs: options.replicaMaxStalenessMs,
       maxmemoryBytes: options.maxmemory,
+      memoryLimitBytes: options.memoryLimit,
       snapshotLogBytes: options.snapshotLogBytes,
       snapshotLogPercent: options.snapshotLogPercent,
       snapshotRestPercent: options.snapshotRestPercent,
     },
     parameters: (logged) => printParameters(withParameters(options, logged)),
     sessionLimits: {
-      bulkBytes: 512 * MIB,
-      queryBufferBytes: 1024 * MIB,
+      bulkBytes: budget.valueBytes,
+      queryBufferBytes: budget.requestBytes,
       unauthenticatedQueryBufferBytes: MIB,
       withheldReplyBytes: options.maxUnsentReplyBytes,
       pushes: PUSH_LIMITS,
       mostUnreadBytes: Number.POSITIVE_INFINITY,
       subscriptionBytes: options.maxSubscriptionBytes,
     },
+  };
+}
+
+/** The member's budget, with the parameters that can override it. */
+export function memberBudget(limits: MemberLimits, settings: ServerSettings): MemoryBudget {
+  return budgetOf(
+    { memoryLimit: limits.memoryLimitBytes ?? 0, maxmemory: limits.maxmemoryBytes },
+    settings.longestStringBytes,
+    settings.number('client-query-buffer-limit'),
+  );
+}
+
+export function commandLimitsOf(budget: MemoryBudget): CommandLimits {
+  const { valueBytes, requestBytes, replyBytes, writeBytes, overshootBytes } = budget;
+  return {
+    bulkBytes: valueBytes,
+    queryBufferBytes: requestBytes,
+    replyBytes,
+    writeBytes,
+    overshootBytes,
   };
 }
 
@@ -89,13 +113,11 @@ export function raftOptionsOf(
 
 /** What a member goes by until it has the settings of the log. */
 export function settingsOf(options: MemberOptions, encodings: EncodingLimits): ServerSettings {
-  const { limits, sessionLimits } = options;
+  const { limits } = options;
   const settings = new ServerSettings(encodings);
   settings.set('maxmemory', String(limits.maxmemoryBytes));
   settings.set('cluster-enabled', options.clusterMode ? 'yes' : 'no');
   settings.set('databases', String(options.clusterMode ? 1 : DATABASE_COUNT));
-  settings.set('proto-max-bulk-len', String(sessionLimits.bulkBytes));
-  settings.set('client-query-buffer-limit', String(sessionLimits.queryBufferBytes));
   settings.give(options.parameters({}));
   return settings;
 }

@@ -1,10 +1,17 @@
 /** What a member does for its clients goes by parameters: they are taken over when they have changed. */
 import type { ClientWatch } from './client-watch.ts';
+import { commandLimitsOf, memberBudget } from './configure.ts';
 import { evictionRules } from './eviction.ts';
+import type { MemberLimits } from './options.ts';
 import type { ServingHost } from './serving.ts';
 
-export function followSettings(host: ServingHost, clientWatch: ClientWatch): void {
+export function followSettings(
+  host: ServingHost,
+  clientWatch: ClientWatch,
+  limits: MemberLimits,
+): void {
   const { settings, keyspace } = host;
+  const budget = memberBudget(limits, settings);
   host.maxmemoryBytes = settings.number('maxmemory');
   keyspace.eviction.rules = evictionRules(settings);
   host.slowCommands.settingsChanged(settings);
@@ -16,8 +23,7 @@ export function followSettings(host: ServingHost, clientWatch: ClientWatch): voi
   host.limits = {
     ...host.limits,
     pushes: { hardBytes, softBytes, softMs: softSeconds * 1000 },
-    bulkBytes: settings.longestStringBytes,
-    queryBufferBytes: settings.number('client-query-buffer-limit'),
+    ...commandLimitsOf(budget),
     mostUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
   };
   clientWatch.limit = settings.replyLimit;

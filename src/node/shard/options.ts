@@ -49,6 +49,8 @@ export interface MemberLimits {
   readonly replicaMaxStalenessMs: number;
   /** `maxmemory` in bytes; 0 for none. */
   readonly maxmemoryBytes: number;
+  /** The memory of the whole process in bytes; 0 or absent for no limit. */
+  readonly memoryLimitBytes?: number;
   /** Bytes of log, at least, between two snapshots. */
   readonly snapshotLogBytes: number;
   /** The same as a percentage of what the keyspace takes. */

@@ -19,7 +19,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Moves } from '#node/moves/moves.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import type { LuaParts, Refusal, SessionHost, SessionLimits } from '#node/session/host.ts';
+import type { LuaParts, Refusal, SessionHost } from '#node/session/host.ts';
 import { FunctionTable } from '#node/session/function-table.ts';
 import { publishKeyEvents } from '#node/session/key-event-messages.ts';
 import { Monitors } from '#node/session/monitors.ts';
@@ -33,7 +33,7 @@ import { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/withheld.ts';
 import { BlockedSessions } from './blocked.ts';
 import { ClientWatch } from './client-watch.ts';
-import { settingsOf } from './configure.ts';
+import { commandLimitsOf, memberBudget, settingsOf } from './configure.ts';
 import { Figures } from './figures.ts';
 import { LossBound } from './loss-bound.ts';
 import { Forwards } from './forwards.ts';
@@ -67,7 +67,7 @@ const READ_ONLY: Refusal = { kind: 'denied', line: ERRORS.readOnlyReplica };
 export class ServingHost implements SessionHost, Clients {
   readonly keyspace: Keyspace;
   readonly clock: Clock;
-  limits: SessionLimits;
+  limits: SessionHost['limits'];
   readonly settings: ServerSettings;
   readonly slowCommands = new SlowCommands();
   /** `maxmemory` in bytes; 0 for none. */
@@ -145,9 +145,10 @@ export class ServingHost implements SessionHost, Clients {
     const { asyncLossBoundMs } = options.limits;
     this.lossBound = this.waitsForCommit ? null : new LossBound(member.batches, asyncLossBoundMs);
     this.keyspace.notesHazards = this.waitsForCommit;
-    this.limits = options.sessionLimits;
     this.maxmemoryBytes = options.limits.maxmemoryBytes;
     this.settings = settingsOf(options, this.keyspace.limits);
+    const budget = memberBudget(options.limits, this.settings);
+    this.limits = { ...commandLimitsOf(budget), ...options.sessionLimits };
     this.statistics = new CommandStatistics(options.commands.size);
     this.#ownership = options.ownership;
     this.#moves = member.slotMoves.moves;
@@ -419,7 +420,7 @@ export class ServingHost implements SessionHost, Clients {
 
   /** Parameters have changed: those that this part of the member goes by are read anew. */
   settingsChanged(): void {
-    followSettings(this, this.#clientWatch);
+    followSettings(this, this.#clientWatch, this.#limits);
     for (const session of this.sessions.values()) session.limitsChanged();
   }
 

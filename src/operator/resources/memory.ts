@@ -5,6 +5,7 @@
  * Invariants: the memory request is the memory limit (a database must not be the node's reserve);
  * maxmemory plus everything else stays below the limit; a volume holds two images and the log.
  */
+import { maxmemoryFor } from '#node/config/budget.ts';
 import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#operator/api/quantity.ts';
 
@@ -12,18 +13,11 @@ const MIB = 2 ** 20;
 /** What a member can address, without what it keeps free of that. */
 const MOST_DATA_BYTES = 27 * 1024 * MIB;
 
-/** The process itself: code, V8, sockets. */
-const FIXED_BYTES = 192 * MIB;
-/** Log cache and client buffers: this, or a tenth of the limit where that is more. */
-const BUFFER_BYTES = 64 * MIB;
-const BUFFER_FRACTION = 0.1;
-/** The part of the rest that keys and values may fill; fragmentation and the index take the other. */
-const DATA_FRACTION = 0.75;
 /** What the transaction log may take of a volume beside two images. */
 export const LOG_BUDGET_BYTES = 512 * MIB;
 /**
  * V8's young generation in a data member. What a turn makes (strings of replies, entries of the log) is garbage
- * when the turn is over: twice V8's own size halves how often it is looked through. Part of FIXED_BYTES.
+ * when the turn is over: twice V8's own size halves how often it is looked through.
  */
 const SEMI_SPACE_MIB = 32;
 /** The least memory limit of a data member: 32 MiB and more for data. */
@@ -113,9 +107,7 @@ export interface MemoryPlan {
  * @param storageBytes the smallest volume of a member, log members included
  */
 export function planMemory(memoryLimitBytes: number, storageBytes: number): MemoryPlan {
-  const buffers = Math.max(BUFFER_BYTES, memoryLimitBytes * BUFFER_FRACTION);
-  const rest = memoryLimitBytes - FIXED_BYTES - buffers;
-  const byMemory = Math.min(MOST_DATA_BYTES, wholeMib(rest * DATA_FRACTION));
+  const byMemory = Math.min(MOST_DATA_BYTES, wholeMib(maxmemoryFor(memoryLimitBytes)));
   const wantedStorageBytes = 2 * byMemory + LOG_BUDGET_BYTES;
   const storageFits = storageBytes >= wantedStorageBytes;
   const logBytes = Math.min(LOG_BUDGET_BYTES, storageBytes / 2);

@@ -6,7 +6,7 @@
  * taken out again. {@link add} and {@link remove} find equal ones by an open-addressing table of places in these
  * (plus 1), which {@link append} leaves alone: a gathering uses the one or the others.
  */
-import { ByteWriter, equalBytes } from '#base/bytes.ts';
+import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
 import { halfSipHash } from '#node/data/half-sip-hash.ts';
 import type { Prng } from '#base/prng.ts';
 
@@ -14,8 +14,10 @@ const INITIAL_MEMBERS = 64;
 /** A larger table or buffer is given back by {@link MemberBuffer.clear}. */
 const KEPT_MEMBERS = 4096;
 const KEPT_BYTES = 64 * 1024;
-/** More is not gathered (rule W9): no reply may be larger either. */
+/** The limit if the caller gives none. */
 const MOST_BYTES = 1024 * 1024 * 1024;
+/** Memory of one member besides its content: its position, its hash, and its score and rank in the caller's arrays. */
+const MEMBER_BYTES = 32;
 
 export class MemberBuffer {
   /** Members that are in. */
@@ -25,6 +27,7 @@ export class MemberBuffer {
   /** More than may be gathered was to be added: the command must answer with an error. */
   overflowed = false;
   #used = 0;
+  #mostBytes = MOST_BYTES;
   #bytes = new ByteWriter();
   #starts = new Int32Array(INITIAL_MEMBERS);
   #ends = new Int32Array(INITIAL_MEMBERS);
@@ -37,6 +40,11 @@ export class MemberBuffer {
   /** What the members' places point into. */
   get bytes(): Uint8Array {
     return this.#bytes.bytes;
+  }
+
+  /** Length of all members together, including those that were removed again. */
+  get byteLength(): number {
+    return this.#bytes.length;
   }
 
   /** Places used, those of members that were taken out again included. */
@@ -54,9 +62,22 @@ export class MemberBuffer {
     return this.#ends[place];
   }
 
-  /** Forgets everything. `random` keys the hash: who names the members must not know how they collide. */
-  clear(random: Prng): void {
+  /**
+   * Starts a new result that may take `mostBytes` of memory. `random` keys the hash, so that clients cannot choose
+   * members that collide.
+   */
+  clear(random: Prng, mostBytes = MOST_BYTES): void {
+    this.release();
+    this.#mostBytes = mostBytes;
+    this.#key0 = random.uint32() | 0;
+    this.#key1 = random.uint32() | 0;
+  }
+
+  /** Removes all members and frees large arrays. Call it when the command is done with the result. */
+  release(): void {
     if (this.#starts.length > KEPT_MEMBERS) {
+      for (const array of [this.#starts, this.#ends, this.#hashes, this.#slots])
+        discardLarge(array);
       this.#starts = new Int32Array(INITIAL_MEMBERS);
       this.#ends = new Int32Array(INITIAL_MEMBERS);
       this.#hashes = new Int32Array(INITIAL_MEMBERS);
@@ -64,19 +85,17 @@ export class MemberBuffer {
     } else if (this.#hashed) {
       this.#slots.fill(0);
     }
-    if (this.#bytes.bytes.length > KEPT_BYTES) this.#bytes = new ByteWriter();
     this.#bytes.clear();
+    if (this.#bytes.bytes.length > KEPT_BYTES) this.#bytes = new ByteWriter();
     this.#used = 0;
     this.count = 0;
     this.overflowed = false;
     this.#hashed = false;
-    this.#key0 = random.uint32() | 0;
-    this.#key1 = random.uint32() | 0;
   }
 
   /** Puts in source[start, end), which must not be in. */
   append(source: Uint8Array, start: number, end: number): void {
-    if (this.#bytes.length + (end - start) > MOST_BYTES) {
+    if (this.#bytes.length + (end - start) + this.#used * MEMBER_BYTES > this.#mostBytes) {
       this.overflowed = true;
       return;
     }

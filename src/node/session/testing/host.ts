@@ -24,7 +24,7 @@ import { ReplyWriter } from '#node/resp/reply.ts';
 import { Caches } from '#node/session/caches.ts';
 import type { ClientConnection } from '#node/session/connection.ts';
 import { isOfType } from '#node/session/describe.ts';
-import type { Refusal, SessionHost, SessionLimits } from '#node/session/host.ts';
+import type { Refusal, SessionHost } from '#node/session/host.ts';
 import { FunctionTable } from '#node/session/function-table.ts';
 import { publishKeyEvents } from '#node/session/key-event-messages.ts';
 import { Monitors } from '#node/session/monitors.ts';
@@ -154,9 +154,12 @@ export class TestClient {
 export class TestHost implements SessionHost {
   readonly keyspace = new Keyspace({ hashSeed: [1, 2] });
   readonly sessions = new Map<number, Session>();
-  limits: SessionLimits = {
+  limits: SessionHost['limits'] = {
     bulkBytes: 512 << 20,
     queryBufferBytes: 1 << 20,
+    replyBytes: 1 << 30,
+    writeBytes: 1 << 30,
+    overshootBytes: Number.POSITIVE_INFINITY,
     unauthenticatedQueryBufferBytes: 1 << 16,
     withheldReplyBytes: 1 << 20,
     pushes: PUSH_LIMITS,

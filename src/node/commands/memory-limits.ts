@@ -1,0 +1,111 @@
+/**
+ * The limits that keep one command within the member's memory budget (`#node/config/budget.ts`).
+ *
+ * Admission refuses writes only when `maxmemory` is already reached, and the size of a request bounds what most
+ * commands add. A command that can make much more than it was sent checks here before it changes anything.
+ */
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { mostHeldBytes } from '#node/keyspace/memory-use.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import type { CommandContext } from './spec.ts';
+
+/** All in bytes. */
+export interface CommandLimits {
+  /** One argument or string. */
+  readonly bulkBytes: number;
+  /** One request, the queue of one transaction, or the keys that one connection watches. */
+  readonly queryBufferBytes: number;
+  /** One reply, or the intermediate result of one command. */
+  readonly replyBytes: number;
+  /** The effects of the open batch, which include all effects of the running unit. */
+  readonly writeBytes: number;
+  /** How far one unit may exceed `maxmemory`. */
+  readonly overshootBytes: number;
+}
+
+/** JavaScript heap used for each key that a connection watches or waits for, and for similar per-argument objects. */
+export const HEAP_BYTES_PER_KEY = 384;
+/** Arena memory of one collection element besides its content; a sorted set needs the most. */
+const ELEMENT_BYTES = 48;
+/** Size of one element's effect besides the key and the content. */
+const EFFECT_BYTES = 12;
+/** Admission's check of `maxmemory` is enough for a command that adds less than this. */
+const SMALL_BYTES = 64 * 1024;
+
+type Context = Pick<CommandContext, 'keyspace' | 'node' | 'session'>;
+
+/**
+ * The error for a write that adds `growthBytes` to the keyspace and `effectBytes` to the log; null if it fits.
+ */
+export function writeRefusal(
+  { keyspace, node, session }: Context,
+  growthBytes: number,
+  effectBytes: number,
+): string | null {
+  const { writeBytes, overshootBytes } = session.limits;
+  if (keyspace.effects.length + effectBytes > writeBytes) return MEMORY_ERRORS.write(writeBytes);
+  const { maxmemoryBytes } = node.settings;
+  if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
+  const excessBytes = growthBytes - overshootBytes;
+  const fits =
+    keyspace.memoryBytes + excessBytes <= maxmemoryBytes &&
+    !holdsTooMuch(keyspace, maxmemoryBytes, excessBytes);
+  return fits ? null : MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
+}
+
+/**
+ * The error for a write within a transaction or script whose earlier writes have used up the budget; null if it may
+ * run. A transaction that only stores what it was sent never gets this far, because its queue has a lower limit.
+ */
+export function unitRefusal(context: Context, takesMemory: boolean): string | null {
+  const { keyspace, node, session } = context;
+  const { maxmemoryBytes } = node.settings;
+  const isFull =
+    takesMemory &&
+    maxmemoryBytes > 0 &&
+    holdsTooMuch(keyspace, maxmemoryBytes, -session.limits.overshootBytes);
+  return isFull ? ERRORS.outOfMemory : writeRefusal(context, 0, 0);
+}
+
+/** Deleted and replaced values count here: they are not freed before their unit is committed. */
+function holdsTooMuch(keyspace: Keyspace, maxmemoryBytes: number, moreBytes: number): boolean {
+  return keyspace.heldBytes + moreBytes > mostHeldBytes(maxmemoryBytes);
+}
+
+/** As {@link writeRefusal}; returns false with the error written. */
+export function mayWrite(context: CommandContext, growthBytes: number, effectBytes = 0): boolean {
+  const error = writeRefusal(context, growthBytes, effectBytes);
+  if (error !== null) context.reply.error(error);
+  return error === null;
+}
+
+/** Size of the effects that add or remove `count` elements with `bytes` of content. Each effect repeats the key. */
+export function effectBytesOf(keyBytes: number, count: number, bytes: number): number {
+  return bytes + count * (keyBytes + EFFECT_BYTES);
+}
+
+/** May a collection of `count` elements with `bytes` of content be stored in the key of argument `keyAt`? */
+export function mayStore(
+  context: CommandContext,
+  keyAt: number,
+  count: number,
+  bytes: number,
+): boolean {
+  const effectBytes = effectBytesOf(context.args.length(keyAt), count, bytes);
+  return mayWrite(context, bytes + count * ELEMENT_BYTES, effectBytes);
+}
+
+/**
+ * May the command create an object for each of `count` arguments? Returns false with the error written.
+ * @param heldBytes the memory that the connection already uses for such objects.
+ */
+export function mayHoldKeys(
+  { args, reply, session }: CommandContext,
+  count: number,
+  heldBytes = 0,
+): boolean {
+  const { queryBufferBytes } = session.limits;
+  if (heldBytes + count * HEAP_BYTES_PER_KEY + args.totalBytes <= queryBufferBytes) return true;
+  reply.error(MEMORY_ERRORS.keys(queryBufferBytes));
+  return false;
+}
