@@ -133,9 +133,9 @@ export class Taint {
       return index;
     };
     const beginUnit = host.beginUnit.bind(host);
-    host.beginUnit = (slot) => {
+    host.beginUnit = () => {
       this.#running = true;
-      beginUnit(slot);
+      beginUnit();
     };
     const endUnit = host.endUnit.bind(host);
     host.endUnit = (awaited) => {

@@ -98,6 +98,11 @@ export class CommandEntry {
   readonly hasKeys: boolean;
   /** It looks up the keys that it names; a script's are for what that calls. */
   readonly looksUpKeys: boolean;
+  /**
+   * It works on the whole keyspace (FLUSHALL), or runs other commands, each with keys of its own (EXEC, EVAL).
+   * Any other command can touch only the keys that its key specs name.
+   */
+  readonly mayTouchAnyKey: boolean;
   /** It is about channels, not about keys. */
   readonly isAboutChannels: boolean;
   /** What it can make needs members that read this level; 0: any do. */
@@ -144,6 +149,8 @@ export class CommandEntry {
     this.inSubscribedMode = container === null && IN_SUBSCRIBED_MODE.has(spec.name);
     this.hasKeys = spec.keys.length > 0;
     this.looksUpKeys = this.hasKeys && spec.group !== 'scripting' && spec.group !== 'pubsub';
+    this.mayTouchAnyKey =
+      this.isExec || spec.group === 'scripting' || (spec.scope === 'whole' && !this.hasKeys);
     this.isAboutChannels = spec.group === 'pubsub';
     this.formatLevel = spec.formatLevel ?? 0;
     this.mayTakeLong = !flags.has('fast') && !BOUNDED.test(spec.complexity);

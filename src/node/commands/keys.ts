@@ -84,8 +84,9 @@ function extractFromSpec(spec: KeySpec, args: Arguments, out: KeyPositions): boo
 /** The index of the spec's first argument, -1 when its keyword is not there. */
 function findBegin(spec: KeySpec, args: Arguments): number {
   const { begin } = spec;
-  if ('locate' in begin) return begin.locate(args);
   if ('index' in begin) return begin.index < args.count ? begin.index : -1;
+  if (!('keyword' in begin)) return begin.locate(args);
+  if (begin.locate !== undefined) return begin.locate(args);
   if (begin.startFrom >= 0) {
     for (let at = begin.startFrom; at < args.count - 1; at++) {
       if (args.equalsIgnoreCase(at, begin.keyword)) return at + 1;

@@ -90,6 +90,9 @@ export type KeyFlag =
   | 'incomplete'
   | 'variable_flags';
 
+/** Returns the index of the first key of a key spec, or -1 if the arguments have none. */
+export type KeyLocator = (args: Arguments) => number;
+
 /** Where keys stand among the arguments; `index` 0 is the command's name. */
 export interface KeySpec {
   readonly flags: readonly KeyFlag[];
@@ -97,9 +100,13 @@ export interface KeySpec {
   readonly flagsFor?: (args: Arguments) => readonly KeyFlag[];
   readonly begin:
     | { readonly index: number }
-    | { readonly keyword: string; readonly startFrom: number }
-    /** Shown as `unknown`: no rule but the command's own says which one argument it is; -1 for none. */
-    | { readonly locate: (args: Arguments) => number };
+    /**
+     * COMMAND shows the keyword to clients. Give `locate` too if the option can be repeated, or if another option's
+     * value can be spelled like the keyword: the server then uses that in place of the first match.
+     */
+    | { readonly keyword: string; readonly startFrom: number; readonly locate?: KeyLocator }
+    /** COMMAND shows it as `unknown`: only the command's own rule finds the one key. */
+    | { readonly locate: KeyLocator };
   readonly find: /** `last` counts from the first key; negative from the end of the arguments (-1 is the last). */
     | { readonly last: number; readonly step: number; readonly limit: number }
     | { readonly keyNumIndex: number; readonly first: number; readonly step: number }
@@ -165,6 +172,8 @@ export interface CommandContext {
    * watched key has changed, or EXECABORT.
    */
   runQueued(): void;
+  /** Returns the name that the key in argument `at` has in a database, and lets the command touch that key too. */
+  keyInDatabase(at: number, database: number): Uint8Array;
   /** SWAPDB of two databases. */
   swapDatabases(one: number, other: number): void;
 }

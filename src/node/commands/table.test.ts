@@ -42,8 +42,11 @@ test('every command can run or has subcommands, and says what its reply waits fo
 test('access rules know every command with the arity, categories and keys of its spec', () => {
   const placesOf = ({ keys }: JudgedCommand['spec']): unknown =>
     keys
-      .filter(({ begin, flags }) => !('locate' in begin) && !flags.includes('not_key'))
-      .map(({ begin, find, flags }) => ({ begin, find, access: accessOf(flags) }));
+      .filter(
+        ({ begin, flags }) =>
+          ('index' in begin || 'keyword' in begin) && !flags.includes('not_key'),
+      )
+      .map(({ begin, find, flags }) => ({ ...begin, locate: null, find, access: accessOf(flags) }));
   for (const entry of index.commands.flatMap((one) => [one, ...one.subcommands])) {
     const { fullName, spec } = entry;
     const known = lackingCommand(Arguments.of(...fullName.split('|')), index.catalog);

@@ -78,7 +78,7 @@ export class DigestPass {
     const store = this.#store;
     const { reader, digest } = store;
     const name = this.#large[this.#large.length - 1];
-    const record = store.locateAnywhere(fromLatin1(name), 0, name.length);
+    const record = store.locateUnchecked(fromLatin1(name), 0, name.length);
     if (record !== 0) reader.read(record, store.index.heap);
     if (record !== 0 && reader.isLarge) {
       const value = digest.ofValue(store.slot, store.hash, name);

@@ -306,7 +306,7 @@ function tellWatches(store: Store, first: number, end: number, areBack: boolean)
   for (const key of watches.keys()) {
     const table = tableOf(key, 0, key.length);
     if (table < first || table >= end) continue;
-    if (store.locateAnywhere(key, 0, key.length) === 0) continue;
+    if (store.locateUnchecked(key, 0, key.length) === 0) continue;
     if (areBack) watches.written(key);
     else watches.removed(key);
   }

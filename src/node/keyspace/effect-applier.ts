@@ -100,7 +100,7 @@ export class EffectApplier {
   }
 
   #open(bytes: Uint8Array, start: number, end: number): void {
-    this.#store.beginUnit(-1);
+    this.#store.forget();
     this.#reader = new ByteReader(bytes, start, end);
     this.#bytes = bytes;
   }

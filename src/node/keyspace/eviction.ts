@@ -154,8 +154,8 @@ export class Eviction {
     const store = this.#store;
     const key = this.#key;
     store.records.keyOf(record, key);
-    store.beginUnit(-1);
-    return store.locate(key.bytes, key.start, key.end) === record;
+    store.forget();
+    return store.locateUnchecked(key.bytes, key.start, key.end) === record;
   }
 
   #goToWorst(): number {

@@ -4,6 +4,7 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import type { AdmittedKeys } from './admitted-keys.ts';
 import { Aside } from './aside.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { Compaction } from './compaction.ts';
@@ -200,7 +201,6 @@ export class KeyspaceCore {
 
   /** Evicts up to `most` keys while all take more than `limitBytes`; false when none is left that may go. */
   evictSlice(limitBytes: number, most: number): boolean {
-    this.beginCommand();
     return this.eviction.slice(limitBytes, most);
   }
 
@@ -217,7 +217,7 @@ export class KeyspaceCore {
   /** To fill the keyspace, which is empty and belongs to a replica, with records from a snapshot. */
   load(): Loader {
     invariant(!this.recording && this.size === 0, 'what is loaded into is an empty replica');
-    this.store.beginUnit(-1);
+    this.store.forget();
     return new Loader(this.store);
   }
 
@@ -226,18 +226,15 @@ export class KeyspaceCore {
     return this.store.walk;
   }
 
-  /**
-   * A command or unit starts: nothing has been noted.
-   * @param slot that of all its keys, when the caller knows it.
-   */
-  beginCommand(slot = -1): void {
+  /** A command or unit starts: nothing has been noted. */
+  beginCommand(): void {
     this.store.awaitedBatch = 0;
-    this.store.beginUnit(slot);
+    this.store.forget();
   }
 
-  /** The keys of the running unit may be of any slot, whatever {@link beginCommand} was told. */
-  useAnySlot(): void {
-    this.store.beginUnit(-1);
+  /** The keys that the running command may touch. */
+  get admitted(): AdmittedKeys {
+    return this.store.admitted;
   }
 
   /** Everything at or below `index` is committed: its hazards are over, and what was kept for it is freed. */

@@ -136,7 +136,16 @@ export class Keyspace extends KeyspaceCore {
 
   /** Looks the key up, which is an access to it. The result's parts are in the fields above. */
   find(bytes: Uint8Array, start: number, end: number): KeyType {
-    const record = this.#lookUp(bytes, start, end);
+    return this.#access(this.#lookUp(bytes, start, end), bytes, start, end);
+  }
+
+  /** As {@link find}, for a key that is not an argument. The caller has checked that the user may read every key. */
+  findByPattern(bytes: Uint8Array, start: number, end: number): KeyType {
+    const record = this.#judge(this.store.locateUnchecked(bytes, start, end));
+    return this.#access(record, bytes, start, end);
+  }
+
+  #access(record: number, bytes: Uint8Array, start: number, end: number): KeyType {
     if (record === 0) {
       if (this.countsLookUps) this.#missed(bytes, start, end);
       return 'none';
@@ -417,7 +426,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Changes of the key, one character a byte, are told by {@link firstChanged} until {@link awaitNoMore}. */
   awaitChanges(key: string): void {
-    this.store.locateAnywhere(passingBytes(key), 0, key.length);
+    this.store.locateUnchecked(passingBytes(key), 0, key.length);
     this.watches.await(key, this.store.hash);
   }
 
@@ -456,8 +465,7 @@ export class Keyspace extends KeyspaceCore {
    */
   modifiedSince(token: WatchToken): boolean {
     const key = fromLatin1(token.key);
-    // keys of several slots may be watched
-    const record = this.store.locateAnywhere(key, 0, key.length);
+    const record = this.store.locateUnchecked(key, 0, key.length);
     const isThere = this.#judge(record) !== 0;
     return (token.wasThere && !isThere) || this.watches.changedSince(token);
   }

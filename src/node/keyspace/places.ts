@@ -56,7 +56,6 @@ export class Places {
 
   set(places: Uint8Array): void {
     const { events } = this.#store;
-    this.#store.beginUnit(-1);
     // it is no new key to anybody
     events.replacing = events.classes !== 0 && !this.known;
     this.#strings.set(NAME, 0, NAME.length, places, 0, places.length, STRING_RAW, 0);

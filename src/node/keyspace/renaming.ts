@@ -16,6 +16,7 @@ export function rename(
   toStart: number,
   toEnd: number,
 ): void {
+  store.admitted.check(from, fromStart, fromEnd);
   if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
   invariant(old !== 0, 'the key that is renamed is there');
@@ -50,6 +51,7 @@ export function copy(
   toStart: number,
   toEnd: number,
 ): void {
+  store.admitted.check(from, fromStart, fromEnd);
   if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
   invariant(old !== 0, 'the key that is copied is there');

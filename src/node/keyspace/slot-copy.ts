@@ -176,7 +176,7 @@ export class SlotCopy {
     const { reader, index } = this.#store;
     const name = this.#begun?.name ?? this.#missing.values().next().value ?? '';
     const key = this.#begun?.key ?? fromLatin1(name);
-    const record = this.#store.locateAnywhere(key, 0, key.length);
+    const record = this.#store.locateUnchecked(key, 0, key.length);
     if (record !== 0) {
       reader.read(record, index.heap);
       // one that became small, or of another type, was made anew meanwhile

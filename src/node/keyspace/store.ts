@@ -16,6 +16,7 @@ import { invariant } from '#base/invariant.ts';
 import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { Table } from '#node/data/table.ts';
 import { AccessTimes } from './access-times.ts';
+import { AdmittedKeys } from './admitted-keys.ts';
 import { Digest } from './digest.ts';
 import { Discards } from './discards.ts';
 import { letGoFirst } from './dropping.ts';
@@ -64,6 +65,7 @@ export class Store {
   readonly reader: RecordReader;
   readonly limits = defaultLimits();
   readonly hazards = new Hazards();
+  readonly admitted = new AdmittedKeys();
   watches: Watches;
   readonly events = new KeyEvents();
   /** The large values that the running walk is handing out. */
@@ -100,7 +102,6 @@ export class Store {
   keeping = false;
 
   #openBatch = 1;
-  #unitSlot = -1;
   #keyBytes: Uint8Array = NONE;
   #keyStart = 0;
   #keyEnd = 0;
@@ -133,12 +134,6 @@ export class Store {
     this.undo.openBatch(index);
   }
 
-  /** A command or unit starts whose keys are all in this slot; -1 when that is not known. */
-  beginUnit(slot: number): void {
-    this.#unitSlot = slot;
-    this.#keyBytes = NONE;
-  }
-
   /** The key located last is not remembered any more: its bytes, or records, have moved. */
   forget(): void {
     this.#keyBytes = NONE;
@@ -146,27 +141,27 @@ export class Store {
 
   // Finding
 
-  /** Goes to the key bytes[start, end), past its time or not; its record, 0 when it is not there. */
+  /**
+   * Goes to the key bytes[start, end), expired or not, and returns its record, or 0 if it does not exist. Throws if the
+   * key is not admitted for the running command (admitted-keys.ts).
+   */
   locate(bytes: Uint8Array, start: number, end: number): number {
+    this.admitted.check(bytes, start, end);
+    return this.locateUnchecked(bytes, start, end);
+  }
+
+  /** As {@link locate}, for a key that the keyspace itself chose, such as a watched, expired or evicted key. */
+  locateUnchecked(bytes: Uint8Array, start: number, end: number): number {
     if (bytes === this.#keyBytes && start === this.#keyStart && end === this.#keyEnd) {
       if (this.#isSame(bytes, start, end)) return this.record;
     }
-    const slot = this.#unitSlot >= 0 ? this.#unitSlot : this.ahead.slotOf(bytes, start, end);
+    const slot = this.ahead.slotOf(bytes, start, end);
     const hash = this.ahead.hashOf(bytes, start, end);
     const record = this.table.find(this.index.rootOf(slot), bytes, start, end, hash);
     this.slot = slot;
     this.hash = hash;
     this.record = record;
     this.#remember(bytes, start, end);
-    return record;
-  }
-
-  /** As {@link locate}, for a key that need not be in the slot of the unit. */
-  locateAnywhere(bytes: Uint8Array, start: number, end: number): number {
-    const unitSlot = this.#unitSlot;
-    this.beginUnit(-1);
-    const record = this.locate(bytes, start, end);
-    this.beginUnit(unitSlot);
     return record;
   }
 
@@ -478,9 +473,9 @@ export class Store {
     if (heap.size === 0 || heap.timeAt(0) >= nowMs) return false;
     const record = heap.recordAt(0);
     this.records.keyOf(record, this.#ownKey);
-    this.beginUnit(-1);
-    if (this.locate(this.#ownKey.bytes, this.#ownKey.start, this.#ownKey.end) === record)
-      return true;
+    const { bytes, start, end } = this.#ownKey;
+    this.forget();
+    if (this.locateUnchecked(bytes, start, end) === record) return true;
     this.walk.beforeChangeOfDropped(record, this.#ownKey);
     letGoFirst(this, this.#ownKey);
     this.record = 0;

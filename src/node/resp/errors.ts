@@ -21,6 +21,8 @@ export const ERRORS = {
   firstDbInvalid: 'ERR invalid first DB index',
   secondDbInvalid: 'ERR invalid second DB index',
   keptName: 'ERR no key may begin with these bytes, which mark keys of other databases',
+  keyNotAdmitted: (name: string): string =>
+    `ERR '${name}' tried to access a key that is not among its key arguments`,
   /** `name` as COMMAND spells it: lower case, `container|subcommand` for a subcommand. */
   wrongArity: (name: string): string => `ERR wrong number of arguments for '${name}' command`,
   /** `name` and `begun` (each argument in quotes, one space after it) as the client sent them, cut to 128 bytes. */

@@ -98,7 +98,7 @@ export function admitKnown(
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
   } else {
-    host.runner.run(session, entry, args, slot === NOWHERE ? NO_SLOT : slot);
+    host.runner.run(session, entry, args);
   }
 }
 

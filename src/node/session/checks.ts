@@ -1,6 +1,7 @@
 /** The parts of checking a command that need no state of the connection. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { AdmittedKeys } from '#node/keyspace/admitted-keys.ts';
 import { hasPrefix } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -61,6 +62,30 @@ export function namesKeptKey(entry: CommandEntry, args: Arguments): boolean {
     if (hasPrefix(args.bytes, args.start(at), args.end(at))) return true;
   }
   return false;
+}
+
+/**
+ * Admits the arguments that the ACL and slot checks took for keys, and no others.
+ * @param stored the same arguments as `given`, with the names that the keys have in the keyspace.
+ */
+export function admitKeys(
+  entry: CommandEntry,
+  given: Arguments,
+  stored: Arguments,
+  admitted: AdmittedKeys,
+): void {
+  const { keyAt } = entry;
+  admitted.begin(stored.bytes);
+  if (!entry.looksUpKeys) return;
+  if (keyAt > 0) {
+    admitted.add(stored.start(keyAt), stored.end(keyAt));
+    return;
+  }
+  extractKeys(entry.spec, given, keyPositions);
+  for (let k = 0; k < keyPositions.count; k++) {
+    const at = keyPositions.positions[k];
+    admitted.add(stored.start(at), stored.end(at));
+  }
 }
 
 /** The code of an error reply at `from`: `WRONGTYPE` of `-WRONGTYPE Operation…`. */

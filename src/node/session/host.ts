@@ -128,11 +128,8 @@ export interface SessionHost {
    * Call `runner.resumeScript` in each turn until it is over, and `runner.abandonScript` before a step-down.
    */
   scriptPaused(): void;
-  /**
-   * A unit starts whose keys are all in `slot` (-1: it names none): calls `keyspace.beginCommand(slot)`, at this
-   * turn's time.
-   */
-  beginUnit(slot: number): void;
+  /** A unit starts: calls `keyspace.beginCommand()`, at this turn's time. */
+  beginUnit(): void;
   /**
    * The unit ended. `awaitedBatch` is the highest index that its reply depends on, 0 when it depends on nothing but
    * the lease. The host may close the batch now.

@@ -1,20 +1,17 @@
 import { expect, test } from 'vitest';
-import { utf8 } from '#base/bytes.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { type TestClient, TestHost } from './testing/host.ts';
 
-const KEY = utf8('k');
-
-/** `TAKE`: blocks until the key `k` is there, deletes it, and answers what it was; null when its time is over. */
+/** `TAKE key`: blocks until the key is there, deletes it, and answers what it was; null when its time is over. */
 const take: BlockedCommand = {
   awaits: { write: 0, locals: 0, replicas: 0 },
-  tryAnswer({ keyspace, reply }) {
-    if (keyspace.find(KEY, 0, KEY.length) === 'none') return false;
+  tryAnswer({ args, keyspace, reply }) {
+    if (keyspace.find(args.bytes, args.start(1), args.end(1)) === 'none') return false;
     reply.bulkRange(keyspace.value);
-    keyspace.delete(KEY, 0, KEY.length);
+    keyspace.delete(args.bytes, args.start(1), args.end(1));
     return true;
   },
   giveUp: ({ reply }) => reply.null(),
@@ -22,14 +19,14 @@ const take: BlockedCommand = {
 
 const TAKE: CommandSpec = {
   name: 'take',
-  arity: 1,
+  arity: 2,
   group: 'generic',
   since: '1.0.0',
   summary: 'Takes a key away as soon as it is there.',
   complexity: 'O(1)',
   flags: ['write'],
   categories: ['keyspace'],
-  keys: [],
+  keys: [{ flags: ['RW'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
   scope: 'keys',
   run: (context: CommandContext) => {
     if (!take.tryAnswer(context)) context.session.block(take, 100);
@@ -46,7 +43,7 @@ function setUp(): { host: TestHost; taker: TestClient; writer: TestClient } {
 
 test('W1: the reply of a command that was woken waits for what it changed then', () => {
   const { host, taker, writer } = setUp();
-  expect(taker.send('take')).toBe('');
+  expect(taker.send('take', 'k')).toBe('');
   expect(taker.session.lastWrite).toBe(0);
   writer.send('set', 'k', 'v');
   host.commit();
@@ -65,7 +62,7 @@ test('W1: the reply of a command that was woken waits for what it changed then',
 
 test('W2: the reply of a command that was woken waits for what it saw of others', () => {
   const { host, taker, writer } = setUp();
-  taker.send('take');
+  taker.send('take', 'k');
   writer.send('set', 'k', 'v');
   writer.send('del', 'k');
   const batch = host.keyspace.openBatch;
@@ -81,7 +78,7 @@ test('W2: the reply of a command that was woken waits for what it saw of others'
 
 test('W4: each asking is a unit of its own, whether it answers or not', () => {
   const { host, taker, writer } = setUp();
-  taker.send('take');
+  taker.send('take', 'k');
   writer.send('get', 'other');
   host.units.length = 0;
   host.wake(0);
@@ -96,7 +93,7 @@ test('W4: each asking is a unit of its own, whether it answers or not', () => {
 
 test('what a connection sends behind a command that blocked runs after it was woken', () => {
   const { host, taker, writer } = setUp();
-  taker.send('take');
+  taker.send('take', 'k');
   taker.send('exists', 'k');
   writer.send('set', 'k', 'v');
   host.wake(0);

@@ -12,11 +12,13 @@ import type { NodePort } from '#node/commands/node-port.ts';
 import { checkRights, type DeniedAt } from '#node/commands/rights.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import { KeyNotAdmittedError } from '#node/keyspace/admitted-keys.ts';
+import { nameIn } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
-import { errorCode } from './checks.ts';
+import { admitKeys, errorCode } from './checks.ts';
 import type { SessionHost } from './host.ts';
 import type { Push } from './pushes.ts';
 import { ScriptRunner } from './script-runner.ts';
@@ -89,14 +91,14 @@ export class Runner implements CommandContext {
     return this.#entry !== null && this.#entry.isWrite ? this.#session : null;
   }
 
-  /** Runs a command that has passed all checks, as a unit; `slot` is that of all its keys, -1 when it names none. */
-  run(session: Session, entry: CommandEntry, args: Arguments, slot: number): void {
+  /** Runs a command that has passed all checks, as a unit. */
+  run(session: Session, entry: CommandEntry, args: Arguments): void {
     const reply = session.output.writer;
     const from = reply.length;
     this.#session = session;
     this.args = args;
     this.reply = reply;
-    if (entry.touchesKeyspace) this.#unit.begin(entry, slot);
+    if (entry.touchesKeyspace) this.#unit.begin(entry);
     this.#call(session, entry);
     if (this.scripts.paused && entry.touchesKeyspace) this.#pause(session, entry, args.copy());
     else this.#finish(session, entry, args, from);
@@ -197,8 +199,9 @@ export class Runner implements CommandContext {
   ask(session: Session, command: BlockedCommand, entry: CommandEntry): boolean {
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
-    let hasAnswered = false;
-    this.#runOnDatabase(session, entry, () => {
+    // a command that fails has answered with the error
+    let hasAnswered = true;
+    this.#runOnKeys(session, entry, () => {
       hasAnswered = command.tryAnswer(this);
     });
     this.#entry = null;
@@ -260,8 +263,8 @@ export class Runner implements CommandContext {
     invariant(run !== undefined, 'only commands that can run are looked up');
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
-    if (session.database === 0 && !this.keyspace.places.known) run(this);
-    else this.#runOnDatabase(session, entry, run);
+    if (entry.mayTouchAnyKey) run(this);
+    else this.#runOnKeys(session, entry, run);
     this.#entry = null;
     if (weight > 0) {
       const tookMs = clock.monotonicMs() - startMs;
@@ -279,25 +282,43 @@ export class Runner implements CommandContext {
     this.countIfError(entry, from);
   }
 
-  /** Calls the function with the names that the keys of the connection's database have in the keyspace. */
-  #runOnDatabase(
+  /**
+   * Calls the function with the names that the keys of the connection's database have in the keyspace, and lets it
+   * touch only the keys that admission checked.
+   */
+  #runOnKeys(
     { database }: Session,
     entry: CommandEntry,
     run: (context: CommandContext) => void,
   ): void {
-    if (!entry.looksUpKeys) {
-      run(this);
-      return;
+    const { keyspace, reply, args: given } = this;
+    const from = reply.length;
+    const isRenamed = entry.looksUpKeys && (database !== 0 || keyspace.places.known);
+    if (isRenamed) {
+      this.#given = given;
+      this.args = withStoredNames(entry, given, keyspace.places.of(database));
     }
-    const given = this.args;
-    this.#given = given;
-    const place = this.keyspace.places.of(database);
-    // the slot of what the client sent says nothing: a cluster may once have been a plain one
-    if (place !== 0) this.keyspace.useAnySlot();
-    this.args = withStoredNames(entry, given, place);
-    run(this);
-    this.args = given;
-    this.#given = null;
+    admitKeys(entry, given, this.args, keyspace.admitted);
+    try {
+      run(this);
+    } catch (error) {
+      if (!(error instanceof KeyNotAdmittedError)) throw error;
+      reply.truncate(from);
+      reply.error(ERRORS.keyNotAdmitted(entry.fullName));
+    }
+    keyspace.admitted.end();
+    if (isRenamed) {
+      this.args = given;
+      this.#given = null;
+    }
+  }
+
+  keyInDatabase(at: number, database: number): Uint8Array {
+    const { args, keyspace } = this;
+    keyspace.admitted.check(args.bytes, args.start(at), args.end(at));
+    const name = nameIn(keyspace.places.of(database), this.given.view(at));
+    keyspace.admitted.addName(name);
+    return name;
   }
 
   swapDatabases(one: number, other: number): void {

@@ -153,9 +153,6 @@ export class ScriptRunner implements LuaHost {
     this.#mayPause = !session.inTransaction;
     // most scripts are over before anybody asks for the time
     this.#startedMs = 0;
-    if (call.flags !== null && (call.flags & ALLOW_CROSS_SLOT) !== 0) {
-      keyspace.useAnySlot();
-    }
     if (this.#mayPause) keyspace.setSavepoint();
     this.#go(call, args, firstKey, keys);
   }

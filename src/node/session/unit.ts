@@ -26,11 +26,11 @@ export class Unit {
     this.#keyspace = host.keyspace;
   }
 
-  /** For a command that touches the keyspace; others need none. `slot` is that of its keys, or -1. */
-  begin(entry: CommandEntry, slot: number): void {
+  /** For a command that touches the keyspace; others need none. */
+  begin(entry: CommandEntry): void {
     this.readsWhole = entry.readsWhole;
     this.#effectsBefore = this.#keyspace.effects.length;
-    this.#host.beginUnit(slot);
+    this.#host.beginUnit();
   }
 
   /**

@@ -135,7 +135,7 @@ export class Waker {
   /** Asks, as a unit, those whose keys have changed when they could not be asked; see {@link SessionHost}. */
   serve(): void {
     if (!this.#host.keyspace.awaitedHaveChanged) return;
-    this.#host.beginUnit(-1);
+    this.#host.beginUnit();
     this.serveWithin();
     this.#host.endUnit(0);
   }
@@ -150,8 +150,7 @@ export class Waker {
 
   #typeOf(key: Uint8Array, length: number): KeyType {
     const { keyspace, pushes, waitsForCommit } = this.#host;
-    // keys that changed earlier may be of another slot than the unit's
-    this.#host.beginUnit(-1);
+    this.#host.beginUnit();
     const type = keyspace.peek(key, 0, length);
     // its time may have been over, which is told
     if (pushes.undecided) pushes.decide(waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE);
@@ -176,7 +175,7 @@ export class Waker {
   /** What runs now runs for this connection, as a unit or within one; where its reply begins. */
   #begin(session: Session, entry: CommandEntry): number {
     const from = this.#runner.goTo(session, session.blockedArgs);
-    if (entry.touchesKeyspace) this.#unit.begin(entry, -1);
+    if (entry.touchesKeyspace) this.#unit.begin(entry);
     return from;
   }
 

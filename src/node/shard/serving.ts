@@ -300,8 +300,8 @@ export class ServingHost implements SessionHost, Clients {
     this.#ports.wake();
   }
 
-  beginUnit(slot: number): void {
-    this.keyspace.beginCommand(slot);
+  beginUnit(): void {
+    this.keyspace.beginCommand();
     if (this.#readsByLog && this.#member.state === 'primary') {
       const { batches } = this.#member;
       this.keyspace.awaitedBatch = batches.openNumber;

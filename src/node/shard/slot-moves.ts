@@ -130,7 +130,7 @@ export class SlotMoves implements MoveHost {
     const isNew = ownership.ranges.length === 0 && this.keys.libraries.all.size === 0;
     if (libraries.length === 0 || !isNew) return;
     // as a command would: they are logged with the open batch
-    host.beginUnit(-1);
+    host.beginUnit();
     for (const library of decodeLibraries(libraries).values()) this.keys.libraries.put(library);
     host.endUnit(0);
   }

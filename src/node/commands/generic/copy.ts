@@ -2,12 +2,11 @@
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { raiseOn } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { nameIn } from '#node/keyspace/databases.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { isThere, sameKey } from './move-key.ts';
 
 function run(context: CommandContext): void {
-  const { args, given, keyspace, reply, session } = context;
+  const { args, keyspace, reply, session } = context;
   const options = readOptions(context);
   if (options === null) return;
   const { database, replace } = options;
@@ -18,7 +17,7 @@ function run(context: CommandContext): void {
   keyspace.countsLookUps = true;
   const found = isThere(context, 1);
   keyspace.countsLookUps = false;
-  const target = nameIn(keyspace.places.of(database), given.view(2));
+  const target = context.keyInDatabase(2, database);
   if (!found || (keyspace.find(target, 0, target.length) !== 'none' && !replace)) {
     reply.integer(0);
     return;

@@ -2,11 +2,10 @@
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { raise, raiseOn } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { nameIn } from '#node/keyspace/databases.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 function run(context: CommandContext): void {
-  const { args, given, keyspace, node, reply, session } = context;
+  const { args, keyspace, node, reply, session } = context;
   if (node.clusterMode) {
     reply.error(ERRORS.notAllowedInCluster('MOVE'));
     return;
@@ -19,7 +18,7 @@ function run(context: CommandContext): void {
   }
   const { bytes } = args;
   const [start, end] = [args.start(1), args.end(1)];
-  const target = nameIn(keyspace.places.of(database), given.view(1));
+  const target = context.keyInDatabase(1, database);
   const mayMove =
     keyspace.find(bytes, start, end) !== 'none' &&
     keyspace.find(target, 0, target.length) === 'none';

@@ -5,7 +5,7 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { PREFIXES } from '#node/keyspace/databases.ts';
+import { hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 
 const STAR = 0x2a;
@@ -59,7 +59,9 @@ export class SortPattern {
     key.raw(this.#bytes, this.#start, this.#starAt);
     key.raw(source, start, end);
     key.raw(this.#bytes, this.#starAt + 1, this.#keyEnd);
-    const type = keyspace.find(key.bytes, 0, key.length);
+    // a reserved name would be a key of another database
+    if (place === 0 && hasPrefix(key.bytes, 0, key.length)) return false;
+    const type = keyspace.findByPattern(key.bytes, 0, key.length);
     if (this.#keyEnd === this.#end) {
       if (type !== 'string') return false;
       copyRange(value, keyspace.value);

@@ -6,6 +6,7 @@ import {
   GEORADIUS_COUNT_ARGUMENT,
   ORDER_ARGUMENT,
   STORE_ARGUMENT,
+  storeKeySpec,
   WITH_ARGUMENTS,
 } from './search-arguments.ts';
 
@@ -29,16 +30,8 @@ export const georadius: CommandSpec = {
   categories: ['geo', 'write'],
   keys: [
     { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    {
-      flags: ['OW', 'update'],
-      begin: { keyword: 'STORE', startFrom: 6 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    {
-      flags: ['OW', 'update'],
-      begin: { keyword: 'STOREDIST', startFrom: 6 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
+    storeKeySpec('STORE', 6),
+    storeKeySpec('STOREDIST', 6),
   ],
   scope: 'keys',
   arguments: [

@@ -6,6 +6,7 @@ import {
   COUNT_ARGUMENT,
   ORDER_ARGUMENT,
   STORE_ARGUMENT,
+  storeKeySpec,
   WITH_ARGUMENTS,
 } from './search-arguments.ts';
 
@@ -29,16 +30,8 @@ export const georadiusbymember: CommandSpec = {
   categories: ['geo', 'write'],
   keys: [
     { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    {
-      flags: ['OW', 'update'],
-      begin: { keyword: 'STORE', startFrom: 5 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    {
-      flags: ['OW', 'update'],
-      begin: { keyword: 'STOREDIST', startFrom: 5 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
+    storeKeySpec('STORE', 5),
+    storeKeySpec('STOREDIST', 5),
   ],
   scope: 'keys',
   arguments: [

@@ -1,5 +1,6 @@
 /** How COMMAND DOCS describes the arguments that searches of places share. */
-import type { ArgumentDoc } from '#node/commands/spec.ts';
+import type { ArgumentDoc, KeySpec } from '#node/commands/spec.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
 import { UNIT_ARGUMENT } from './place-arguments.ts';
 
 /** Middle and shape of GEOSEARCH and GEOSEARCHSTORE. */
@@ -83,3 +84,20 @@ export const STORE_ARGUMENT: ArgumentDoc = {
     { name: 'storedistkey', type: 'key', token: 'STOREDIST', displayText: 'key', keySpecIndex: 2 },
   ],
 };
+
+/** The key spec of a STORE or STOREDIST option. If the option is repeated, the last one names the destination. */
+export function storeKeySpec(keyword: 'STORE' | 'STOREDIST', optionsAt: number): KeySpec {
+  const locate = (args: Arguments): number => {
+    let found = -1;
+    for (let i = optionsAt; i + 1 < args.count; i++) {
+      if (args.equalsIgnoreCase(i, keyword)) found = ++i;
+      else if (args.equalsIgnoreCase(i, 'STORE') || args.equalsIgnoreCase(i, 'STOREDIST')) i++;
+    }
+    return found;
+  };
+  return {
+    flags: ['OW', 'update'],
+    begin: { keyword, startFrom: optionsAt, locate },
+    find: { last: 0, step: 1, limit: 0 },
+  };
+}

@@ -59,8 +59,8 @@ function writeKeySpec(reply: ReplyWriter, { flags, begin, find, notes }: KeySpec
   reply.set(flags.length);
   for (const flag of flags) reply.simple(flag);
   reply.bulkText('begin_search');
-  if ('locate' in begin) writeSpecMap(reply, 'unknown', []);
-  else if ('index' in begin) writeSpecMap(reply, 'index', [['index', begin.index]]);
+  if ('index' in begin) writeSpecMap(reply, 'index', [['index', begin.index]]);
+  else if (!('keyword' in begin)) writeSpecMap(reply, 'unknown', []);
   else {
     writeSpecMap(reply, 'keyword', [
       ['keyword', begin.keyword],

@@ -1,7 +1,17 @@
 /** The arguments of XREAD and XREADGROUP, in the order in which Redis finds fault with them. */
 import { timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+
+/** Returns the index of the first key, or -1. A group or a consumer can be named `STREAMS`. */
+export function firstStreamKey(args: Arguments): number {
+  for (let at = 1; at + 1 < args.count; at++) {
+    if (args.equalsIgnoreCase(at, 'STREAMS')) return at + 1;
+    if (args.equalsIgnoreCase(at, 'GROUP')) at += 2;
+  }
+  return -1;
+}
 
 export class ReadOptions {
   /** What is read for a group: argument `groupAt` names it, the next one the consumer; 0 for none. */

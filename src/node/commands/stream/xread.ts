@@ -1,5 +1,6 @@
 /** XREAD: entries of streams after given ids; may wait for the next. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
 function run(context: CommandContext): void {
@@ -18,7 +19,7 @@ export const xread: CommandSpec = {
   keys: [
     {
       flags: ['RO', 'access'],
-      begin: { keyword: 'STREAMS', startFrom: 1 },
+      begin: { keyword: 'STREAMS', startFrom: 1, locate: firstStreamKey },
       find: { last: -1, step: 1, limit: 2 },
     },
   ],

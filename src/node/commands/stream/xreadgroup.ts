@@ -1,5 +1,6 @@
 /** XREADGROUP: delivers entries to a consumer of a group; may wait for the next. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
 function run(context: CommandContext): void {
@@ -20,7 +21,7 @@ export const xreadgroup: CommandSpec = {
   keys: [
     {
       flags: ['RO', 'access'],
-      begin: { keyword: 'STREAMS', startFrom: 4 },
+      begin: { keyword: 'STREAMS', startFrom: 4, locate: firstStreamKey },
       find: { last: -1, step: 1, limit: 2 },
     },
   ],

@@ -126,6 +126,7 @@ export class Engine {
         settings: this.#settings,
       }) as NodePort,
       runQueued: () => invariant(false, 'nothing is queued here'),
+      keyInDatabase: (at) => args.view(at),
       swapDatabases: () => invariant(false, 'there is one database'),
     };
   }

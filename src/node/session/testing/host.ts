@@ -263,10 +263,10 @@ export class TestHost implements SessionHost {
     return this.nowMs;
   }
 
-  beginUnit(slot: number): void {
+  beginUnit(): void {
     this.#inUnit = true;
     this.keyspace.nowMs = this.nowMs;
-    this.keyspace.beginCommand(slot);
+    this.keyspace.beginCommand();
   }
 
   endUnit(awaitedBatch: number): void {
