@@ -34,9 +34,18 @@ export function partName(manifest: string, line: string, shard: string): string 
   return `${folderOf(manifest)}${line}/${shard}.snapshot`;
 }
 
-/** What couriers write before there is a manifest that names it. */
+const PART_NAME = /^[^/]+\/[^/]+\/[^/]+\/[0-9a-f]{12}\/\d{4,}\.snapshot$/;
+
+/** True for exactly the names that backup jobs give to parts. Cleanup relies on this to spare other files. */
 export function isPartName(name: string): boolean {
-  return name.split('/').length === 5;
+  return PART_NAME.test(name);
+}
+
+/** True for the names that backup jobs write: manifests, parts and exports. */
+export function isBackupObjectName(name: string): boolean {
+  return (
+    isManifestName(name) || isPartName(name) || (isRdbName(name) && name.split('/').length === 3)
+  );
 }
 
 /** The backup as one RDB file. */

@@ -11,7 +11,7 @@ import {
   type Part,
   slotsAmiss,
 } from '#backup/catalogue/manifest.ts';
-import { clusterFolder, manifestName, partName } from '#backup/catalogue/names.ts';
+import { manifestName, partName } from '#backup/catalogue/names.ts';
 import type { BackupTask, ShardAccess } from '#backup/catalogue/task.ts';
 import { Census } from '#backup/convert/census.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
@@ -61,7 +61,7 @@ export async function backUp(
     await putManifest(store, object, manifest);
     say({ type: 'backup', object, manifest });
     // what others left behind is no reason to call this one a failure
-    await sweep(store, clusterFolder(object), Date.now()).catch(() => undefined);
+    await sweep(store, object, Date.now()).catch(() => undefined);
   } finally {
     for (const source of sources) source.close();
   }

@@ -1,7 +1,7 @@
 /** Copies a backup to another place, each part compared with its checksum on the way. */
 import { randomBytes } from 'node:crypto';
 import { type Part, totalsOf } from '#backup/catalogue/manifest.ts';
-import { clusterFolder, copyName, partName } from '#backup/catalogue/names.ts';
+import { copyName, partName } from '#backup/catalogue/names.ts';
 import type { CopyTask } from '#backup/catalogue/task.ts';
 import type { Store } from '#backup/store/store.ts';
 import { Progress, type Say } from './progress.ts';
@@ -35,5 +35,5 @@ export async function copyBackup(
   await putManifest(store, object, manifest);
   say({ type: 'backup', object, manifest });
   // what others left behind is no reason to call this one a failure
-  await sweep(store, clusterFolder(object), Date.now()).catch(() => undefined);
+  await sweep(store, object, Date.now()).catch(() => undefined);
 }

@@ -6,7 +6,13 @@ import {
   type Manifest,
   type Part,
 } from '#backup/catalogue/manifest.ts';
-import { folderOf, isManifestName, isPartName, rdbNameOf } from '#backup/catalogue/names.ts';
+import {
+  clusterFolder,
+  folderOf,
+  isManifestName,
+  isPartName,
+  rdbNameOf,
+} from '#backup/catalogue/names.ts';
 import type { ListedBackup } from '#backup/catalogue/task.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';
@@ -125,27 +131,37 @@ function whyUnreadable(error: unknown): string {
   throw error;
 }
 
-/** The manifest goes first: what has none is no backup, and may be removed by anybody at any time. */
+/**
+ * Deletes a backup's manifest, export and parts, and nothing else. The manifest goes first, so that an interrupted
+ * removal leaves no incomplete backup.
+ */
 export async function removeBackup(store: Store, object: string): Promise<void> {
+  if (!isManifestName(object)) {
+    throw new StoreError('Failed', `cannot remove ${object}: it is not the name of a backup`);
+  }
   await store.remove([object]);
   const names = [rdbNameOf(object)];
-  for await (const { name } of store.list(folderOf(object))) names.push(name);
+  // Listed from the cluster's folder, so that a symbolic link in place of the backup's folder is not followed.
+  for await (const { name } of store.list(folderOf(object).slice(0, -1))) {
+    if (name.startsWith(folderOf(object)) && isPartName(name)) names.push(name);
+  }
   await store.remove(names);
 }
 
 /** Longer than any courier runs. */
 const ABANDONED_MS = 2 * 86_400_000;
 
-/** Clears away what couriers of this cluster have left behind that never came to an end. */
-export async function sweep(store: Store, clusterFolder: string, nowMs: number): Promise<void> {
+/** Deletes the old parts that no manifest names, in the cluster folder that holds the manifest `object`. */
+export async function sweep(store: Store, object: string, nowMs: number): Promise<void> {
+  if (!isManifestName(object)) return;
   const named = new Set<string>();
   const spared: string[] = [];
   const old: string[] = [];
-  for await (const { name, modifiedMs } of store.list(clusterFolder)) {
+  for await (const { name, modifiedMs } of store.list(clusterFolder(object))) {
     if (isManifestName(name)) {
       const manifest = await readManifest(store, name).catch(whyUnreadable);
       if (typeof manifest === 'string') spared.push(folderOf(name));
-      else for (const { object } of manifest.parts) named.add(object);
+      else for (const part of manifest.parts) named.add(part.object);
     } else if (isPartName(name) && modifiedMs < nowMs - ABANDONED_MS) {
       old.push(name);
     }

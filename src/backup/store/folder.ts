@@ -1,12 +1,16 @@
 /**
- * Backups in a folder: a volume claim's, a disk's. An object is a file of the same name; what is in the making has a
- * name that begins with a dot.
+ * Backups in a folder, on a volume or a local disk. Each object is a file of the same name, written under a hidden
+ * temporary name first.
+ *
+ * Invariant: the folder may hold other people's files. The store deletes only regular files that the caller names, and
+ * its own temporary files in the folder of the cluster that it writes for.
  */
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import {
   type FileHandle,
   link,
+  lstat,
   mkdir,
   open,
   readdir,
@@ -17,6 +21,7 @@ import {
 import { dirname, join } from 'node:path';
 import {
   checkName,
+  isObjectName,
   type Store,
   StoreError,
   type StoreErrorCode,
@@ -45,10 +50,16 @@ const CODES: Readonly<Record<string, StoreErrorCode>> = {
 /** File systems without links say so by one of these. */
 const NO_LINKS = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EMLINK']);
 
+const TEMPORARY = /\/\.holdfast-[0-9a-f]{16}\.tmp$/;
+/** Older versions used a less distinctive name, which counts as ours only in a folder of parts. */
+const OLD_TEMPORARY = /^[^/]+\/[^/]+\/[^/]+\/[0-9a-f]{12}\/\.[0-9a-f]{16}$/;
+/** Belongs to the file system, and only root can read it. */
+const LOST_AND_FOUND = 'lost+found';
+
 export class FolderStore implements Store {
   readonly place: string;
   readonly keyId = '';
-  #isSwept = false;
+  readonly #swept = new Set<string>();
 
   /** @param path is made when it is missing. */
   constructor(path: string) {
@@ -58,7 +69,7 @@ export class FolderStore implements Store {
   async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
     const path = this.#pathOf(name);
     const folder = dirname(path);
-    const temporary = join(folder, `.${randomBytes(8).toString('hex')}`);
+    const temporary = join(folder, `.holdfast-${randomBytes(8).toString('hex')}.tmp`);
     try {
       await mkdir(folder, { recursive: true });
       try {
@@ -68,10 +79,11 @@ export class FolderStore implements Store {
         await unlink(temporary).catch(() => undefined);
       }
       await syncFolder(folder);
-      await this.#sweep();
     } catch (error) {
       throw this.#describe(error, `write ${name}`);
     }
+    // The object is durable, so a failed cleanup must not fail the write.
+    await this.#sweep(name).catch(() => undefined);
   }
 
   async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
@@ -86,18 +98,21 @@ export class FolderStore implements Store {
     }
   }
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
-    const names = (await this.#files(false)).map((path) => path.slice(this.place.length + 1));
-    for (const name of names.filter((one) => one.startsWith(prefix)).sort()) {
+  async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
+    for (const name of await this.#entries(prefix, onSkipped)) {
+      if (name.includes('/.') || name.startsWith('.')) continue;
       const found = await stat(join(this.place, name)).catch(() => null);
-      if (found !== null) yield { name, sizeBytes: found.size, modifiedMs: found.mtimeMs };
+      if (found?.isDirectory() === true) onSkipped?.(`${name}/`);
+      else if (found?.isFile() !== true || !isObjectName(name)) onSkipped?.(name);
+      else yield { name, sizeBytes: found.size, modifiedMs: found.mtimeMs };
     }
   }
 
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) {
       try {
-        await unlink(this.#pathOf(name));
+        const path = this.#pathOf(name);
+        if ((await lstat(path)).isFile()) await unlink(path);
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
         throw this.#describe(error, `remove ${name}`);
@@ -109,28 +124,45 @@ export class FolderStore implements Store {
     // nothing is held between calls
   }
 
-  /** Clears away what writers have left behind that never came to an end. */
-  async #sweep(): Promise<void> {
-    if (this.#isSwept) return;
-    this.#isSwept = true;
+  /** Deletes the temporary files that killed writers left in the cluster folder that holds `written`. */
+  async #sweep(written: string): Promise<void> {
+    const [cluster, id, ...rest] = written.split('/');
+    const folder = `${cluster}/${id}/`;
+    if (rest.length === 0 || this.#swept.has(folder)) return;
+    this.#swept.add(folder);
     const beforeMs = Date.now() - ABANDONED_MS;
-    for (const path of await this.#files(true)) {
-      const found = await stat(path).catch(() => null);
-      if (found !== null && found.mtimeMs < beforeMs) await unlink(path).catch(() => undefined);
+    for (const name of await this.#entries(folder)) {
+      if (!TEMPORARY.test(name) && !OLD_TEMPORARY.test(name)) continue;
+      const path = join(this.place, name);
+      const found = await lstat(path);
+      if (found.isFile() && found.mtimeMs < beforeMs) await unlink(path);
     }
   }
 
-  /** Paths of objects, or of those in the making. */
-  async #files(unfinished: boolean): Promise<string[]> {
-    try {
-      const all = await readdir(this.place, { recursive: true, withFileTypes: true });
-      return all
-        .filter((entry) => entry.isFile() && entry.name.startsWith('.') === unfinished)
-        .map(({ parentPath, name }) => join(parentPath, name));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-      throw this.#describe(error, 'list what is there');
+  /**
+   * The sorted names that start with `prefix`, of everything except folders. Reads only folders that can hold such
+   * names. Below the folder that `prefix` names, it enters no hidden folder and follows no symbolic link.
+   */
+  async #entries(prefix: string, onSkipped?: (name: string) => void): Promise<string[]> {
+    const top = prefix.slice(0, prefix.lastIndexOf('/') + 1);
+    if (top !== '') checkName(top.slice(0, -1));
+    const names: string[] = [];
+    const folders = [top];
+    for (let folder = folders.pop(); folder !== undefined; folder = folders.pop()) {
+      try {
+        for (const entry of await readdir(join(this.place, folder), { withFileTypes: true })) {
+          const name = folder + entry.name;
+          if (!name.startsWith(prefix) || entry.name === LOST_AND_FOUND) continue;
+          if (!entry.isDirectory()) names.push(name);
+          else if (!entry.name.startsWith('.')) folders.push(`${name}/`);
+        }
+      } catch (error) {
+        const { code = '' } = error as NodeJS.ErrnoException;
+        if (folder !== top && CODES[code] === 'Denied') onSkipped?.(folder);
+        else if (code !== 'ENOENT') throw this.#describe(error, 'list what is there');
+      }
     }
+    return names.sort();
   }
 
   #pathOf(name: string): string {

@@ -10,6 +10,7 @@ import {
   ListMultipartUploadsCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
+import { isBackupObjectName } from '#backup/catalogue/names.ts';
 import { crc32 } from 'node:zlib';
 import { sendInPieces } from './pieces.ts';
 import type { Bucket } from './s3-bucket.ts';
@@ -93,12 +94,13 @@ function base64Of(sum: number): string {
   return bytes.toString('base64');
 }
 
-/** Ends uploads below `folder` that began a day ago or earlier. What else is in the bucket is not looked at. */
+/** Aborts the uploads of backup objects below `folder` that began a day ago or earlier. */
 export async function sweepUploads(bucket: Bucket, folder: string): Promise<void> {
   const { client, name } = bucket;
   const below = { Bucket: name, Prefix: bucket.keyOf(folder) };
   const { Uploads = [] } = await client.send(new ListMultipartUploadsCommand(below));
-  for (const { Key, UploadId, Initiated } of Uploads) {
+  for (const { Key = '', UploadId, Initiated } of Uploads) {
+    if (!isBackupObjectName(bucket.nameOf(Key))) continue;
     if (Initiated === undefined || Initiated.getTime() > Date.now() - OLD_MS) continue;
     await client.send(new AbortMultipartUploadCommand({ Bucket: name, Key, UploadId }));
   }

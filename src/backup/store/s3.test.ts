@@ -115,12 +115,13 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     await expect(short).rejects.toThrow('bytes came');
     expect(await uploads()).toEqual([]);
 
-    for (const Key of ['team/prod/swept/id/b', 'team/prod/swept/other/b']) {
+    const foreign = ['team/prod/swept/id/video.mp4', 'team/prod/swept/other/b.rdb'];
+    for (const Key of ['team/prod/swept/id/b/0123456789ab/0001.snapshot', ...foreign]) {
       await client.send(new CreateMultipartUploadCommand({ Bucket: 'backups', Key }));
     }
     const young = new S3Store(placeAt(server));
     await young.create('swept/id/young', sizeBytes, noise(1, sizeBytes));
-    expect(await uploads()).toHaveLength(2);
+    expect(await uploads()).toHaveLength(3);
     const yesterday = new Date(Date.now() - 25 * 3600_000);
     const making = join(folder, 'backups/.sgwtmp/multipart');
     for (const name of readdirSync(making, { recursive: true, encoding: 'utf8' })) {
@@ -128,7 +129,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     }
     const next = new S3Store(placeAt(server));
     await next.create('swept/id/next', sizeBytes, noise(1, sizeBytes));
-    expect(await uploads()).toEqual(['team/prod/swept/other/b']);
+    expect(new Set(await uploads())).toEqual(new Set(foreign));
     for (const used of [store, young, next]) used.close();
   });
 

@@ -12,6 +12,8 @@ const WRITER = 'holdfast-writer';
 /** No object has such a name. It is there to be written a second time, which has to fail. */
 const PROBE = '.create-only';
 const REMOVED_AT_ONCE = 8;
+/** Consoles create an empty object with a trailing slash for each folder. */
+const HIDDEN_OR_FOLDER = /(^|\/)(\.|$)/;
 
 export class S3Store implements Store {
   readonly place: string;
@@ -48,7 +50,7 @@ export class S3Store implements Store {
     yield* download(this.#bucket, name, from);
   }
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
+  async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
     const { client, name: Bucket } = this.#bucket;
     const listed = { Bucket, Prefix: this.#bucket.keyOf(prefix) };
     let ContinuationToken: string | undefined;
@@ -57,8 +59,11 @@ export class S3Store implements Store {
       const page = await this.#bucket.ask('list what is there', () => client.send(command));
       for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
         const name = this.#bucket.nameOf(Key);
-        if (!isObjectName(name)) continue;
-        yield { name, sizeBytes: Size, modifiedMs: LastModified?.getTime() ?? 0 };
+        if (isObjectName(name)) {
+          yield { name, sizeBytes: Size, modifiedMs: LastModified?.getTime() ?? 0 };
+        } else if (!HIDDEN_OR_FOLDER.test(name)) {
+          onSkipped?.(name);
+        }
       }
       ContinuationToken = page.NextContinuationToken;
     } while (ContinuationToken !== undefined);

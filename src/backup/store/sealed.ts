@@ -64,8 +64,8 @@ export class SealedStore implements Store {
     }
   }
 
-  async *list(prefix: string): AsyncIterable<StoredObject> {
-    for await (const object of this.#inner.list(prefix)) {
+  async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
+    for await (const object of this.#inner.list(prefix, onSkipped)) {
       yield { ...object, sizeBytes: plainSizeOf(object.sizeBytes) };
     }
   }

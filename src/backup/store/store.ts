@@ -16,8 +16,12 @@ export interface Store {
    * the next piece.
    */
   read(name: string, from?: number): AsyncIterable<Uint8Array>;
-  /** Every object whose name begins so, by name. */
-  list(prefix: string): AsyncIterable<StoredObject>;
+  /**
+   * Every object whose name starts with `prefix`, sorted by name.
+   * @param onSkipped receives the entries that are not listed but may hold data: names that are not valid object names
+   * and, with a trailing slash, folders that are unreadable or symbolic links. Hidden entries are not reported.
+   */
+  list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject>;
   /** Names that are not there are as good as removed. */
   remove(names: readonly string[]): Promise<void>;
   /** Lets go of connections. */

@@ -33,7 +33,7 @@ export function makeBackup(
     for (let i = 0; i < keys; i++) driver.set(`${at}:${i}`, `value ${i}`);
     const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES });
     const { records, digest } = load(bytes);
-    const name = partName(object, 'line', `000${at + 1}`);
+    const name = partName(object, '0123456789ab', `000${at + 1}`);
     write(folder, name, bytes);
     return {
       shard: `000${at + 1}`,

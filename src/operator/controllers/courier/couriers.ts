@@ -12,7 +12,7 @@ import type { KubeObject } from '#operator/kube/object.ts';
 import { Warnings } from '#operator/kube/warnings.ts';
 import { courierObjects } from '#operator/resources/courier.ts';
 import type { CourierOrder } from '#operator/resources/courier.ts';
-import { ANNOTATIONS } from '#operator/resources/names.ts';
+import { ANNOTATIONS, LABELS } from '#operator/resources/names.ts';
 import {
   endOf,
   failureOf,
@@ -85,11 +85,14 @@ export class Couriers {
     return this.#world.caches.NetworkPolicy.get(`${namespace}/${name}`) !== undefined;
   }
 
+  /** Deletes the objects of the backup job `name`. An object of that name that the operator did not create stays. */
   async dismiss(namespace: string, name: string): Promise<void> {
     const { client, secrets } = this.#world;
     for (const kind of ['Job', 'Secret', 'NetworkPolicy'] as const) {
       try {
-        await client.delete(kind, namespace, name);
+        const { labels, uid } = (await client.get(kind, namespace, name)).metadata;
+        if (labels?.[LABELS.courier] !== name) continue;
+        await client.delete(kind, namespace, name, uid);
       } catch (error) {
         if (!isNotFound(error)) throw error;
       }

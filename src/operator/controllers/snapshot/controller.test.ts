@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseDefaultPlace } from '#operator/api/default-place.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
+import { Couriers } from '#operator/controllers/courier/couriers.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/certificates.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -261,4 +262,11 @@ test('an operator that may make no Jobs says so', async () => {
   };
   expect(await look()).toBeGreaterThan(0);
   expect(ready()).toBe('Refused: cannot create resource "jobs"');
+});
+
+test("dismissing a backup job keeps another owner's object of the same name", async () => {
+  const metadata = { name: COURIER, namespace: 'app', uid: 'foreign' };
+  put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata });
+  await new Couriers(world).dismiss('app', COURIER);
+  expect(at('Secret', COURIER)).toBeDefined();
 });
