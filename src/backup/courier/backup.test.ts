@@ -1,5 +1,5 @@
 /** Backups of shards between which slots move meanwhile. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,6 +9,7 @@ import type { BackupTask, Report } from '#backup/catalogue/task.ts';
 import { openStore } from '#backup/store/open.ts';
 import { encodeSlots } from '#node/cluster/descriptor.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
+import { readSnapshotHead } from '#node/snapshot/reader.ts';
 import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
 import { NodeClientError } from '#operator/nodeclient/errors.ts';
 import type { MemberStatus, MovesStatus } from '#operator/nodeclient/wire.ts';
@@ -150,6 +151,10 @@ async function backup(members: readonly Member[]): Promise<Manifest> {
     type: 'verified',
     records: 164,
   });
+  for (const { object } of report.manifest.parts) {
+    const { settings } = readSnapshotHead(readFileSync(join(path, object))) ?? HEAD;
+    expect(settings, 'a backup contains no users').toHaveLength(0);
+  }
   return report.manifest;
 }
 

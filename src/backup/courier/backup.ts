@@ -14,6 +14,7 @@ import {
 import { manifestName, partName } from '#backup/catalogue/names.ts';
 import type { BackupTask, ShardAccess } from '#backup/catalogue/task.ts';
 import { Census } from '#backup/convert/census.ts';
+import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { NodeClientError } from '#operator/nodeclient/errors.ts';
@@ -116,13 +117,14 @@ async function carryShard(
     progress.expect(file.sizeBytes);
     const reading = new Reading(source, file, progress);
     try {
-      await store.create(object, file.sizeBytes, reading.bytes());
+      const { sizeBytes, bytes } = await reading.open();
+      await store.create(object, sizeBytes, bytes);
       return {
         census: reading.census,
         part: {
           shard: source.name,
           object,
-          sizeBytes: file.sizeBytes,
+          sizeBytes,
           ...reading.result(),
           memoryBytes,
         },
@@ -138,7 +140,7 @@ async function carryShard(
   }
 }
 
-/** A snapshot file on its way, checked as it passes. */
+/** A snapshot file on its way into the store: without its settings, and checked as it passes. */
 class Reading {
   readonly census = new Census();
   readBytes = 0;
@@ -154,13 +156,24 @@ class Reading {
     this.#progress = progress;
   }
 
-  async *bytes(): AsyncIterable<Uint8Array> {
+  async open(): Promise<SizedFile> {
+    const file = await withoutSettings({ sizeBytes: this.#file.sizeBytes, bytes: this.#read() });
+    return { sizeBytes: file.sizeBytes, bytes: this.#checked(file.bytes) };
+  }
+
+  async *#read(): AsyncIterable<Uint8Array> {
     for await (const piece of this.#source.read(this.#file)) {
-      this.#reader.push(piece);
-      this.#hash.update(piece);
       yield piece;
       this.readBytes += piece.length;
       this.#progress.done(piece.length);
+    }
+  }
+
+  async *#checked(bytes: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    for await (const piece of bytes) {
+      this.#reader.push(piece);
+      this.#hash.update(piece);
+      yield piece;
     }
     // before the store calls it whole
     this.#reader.end();

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Manifest } from '#backup/catalogue/manifest.ts';
 import type { Access, CopyTask } from '#backup/catalogue/task.ts';
+import { HEAD } from '#node/snapshot/testing/file.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const COPY = 'shop/id/far-away.json';
@@ -63,4 +64,17 @@ test('a part that is damaged is not passed on', async () => {
   });
   const left = readdirSync(join(root, 'there'), { recursive: true }).map(String);
   expect(left.filter((name) => /\.json$|0002\.snapshot$/.test(name))).toEqual([]);
+});
+
+test('a backup that contains settings is still intact, and its copy and export contain none', async () => {
+  const hasSettings = (place: string, object: string): boolean =>
+    readFileSync(join(root, place, object)).includes(Buffer.from(HEAD.settings));
+  const old = { ...task.from, manifest: task.manifest };
+  expect(hasSettings('here', original.parts[0].object)).toBe(true);
+  expect(await lastReport({ ...old, task: 'verify' })).toMatchObject({ type: 'verified' });
+  await lastReport({ ...old, task: 'export', version: 11 });
+  expect(hasSettings('here', 'shop/id/monday.rdb')).toBe(false);
+  const report = await lastReport(task);
+  const parts = report?.type === 'backup' ? report.manifest.parts : [];
+  expect(parts.map(({ object }) => hasSettings('there', object))).toEqual([false, false]);
 });

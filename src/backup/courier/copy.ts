@@ -1,11 +1,13 @@
 /** Copies a backup to another place, each part compared with its checksum on the way. */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { type Part, totalsOf } from '#backup/catalogue/manifest.ts';
 import { copyName, partName } from '#backup/catalogue/names.ts';
 import type { CopyTask } from '#backup/catalogue/task.ts';
+import { withoutSettings } from '#backup/convert/without-settings.ts';
 import type { Store } from '#backup/store/store.ts';
+import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import { Progress, type Say } from './progress.ts';
-import { checked, findManifest, putManifest, readManifest, sweep } from './shelf.ts';
+import { checked, damaged, findManifest, putManifest, readManifest, sweep } from './shelf.ts';
 
 /** Says the manifest of the copy in the end, also when an earlier run of the same task has written it. */
 export async function copyBackup(
@@ -28,12 +30,34 @@ export async function copyBackup(
   const parts: Part[] = [];
   for (const part of original.parts) {
     const name = partName(object, line, part.shard);
-    await store.create(name, part.sizeBytes, checked(source, part, after));
-    parts.push({ ...part, object: name });
+    try {
+      parts.push(await copyPart(part, checked(source, part, after), store, name));
+    } catch (error) {
+      throw error instanceof SnapshotCorruptError ? damaged(source, part, error.message) : error;
+    }
   }
   const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
   await putManifest(store, object, manifest);
   say({ type: 'backup', object, manifest });
   // what others left behind is no reason to call this one a failure
   await sweep(store, object, Date.now()).catch(() => undefined);
+}
+
+/** Parts that older versions wrote contain the settings, with password hashes. The copy does not. */
+async function copyPart(
+  part: Part,
+  bytes: AsyncIterable<Uint8Array>,
+  store: Store,
+  object: string,
+): Promise<Part> {
+  const file = await withoutSettings({ sizeBytes: part.sizeBytes, bytes });
+  const hash = createHash('sha256');
+  async function* hashed(): AsyncIterable<Uint8Array> {
+    for await (const piece of file.bytes) {
+      hash.update(piece);
+      yield piece;
+    }
+  }
+  await store.create(object, file.sizeBytes, hashed());
+  return { ...part, object, sizeBytes: file.sizeBytes, sha256: hash.digest('hex') };
 }

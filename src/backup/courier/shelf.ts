@@ -88,7 +88,7 @@ export async function* checked(
   if (hash.digest('hex') !== part.sha256) throw damaged(store, part, 'its checksum differs');
 }
 
-function damaged(store: Store, { object }: Part, why: string): CourierError {
+export function damaged(store: Store, { object }: Part, why: string): CourierError {
   return new CourierError('Damaged', `${object} in ${store.place} is damaged: ${why}`);
 }
 

@@ -1,0 +1,101 @@
+/**
+ * Removes the settings (users, password hashes and parameters) from a snapshot file as it streams into a backup. The
+ * result is an ordinary snapshot file with the same records and digest. Every block gets a new checksum, because the
+ * checksums depend on the head.
+ */
+import { BlockReader } from '#node/snapshot/block-reader.ts';
+import { BlockWriter } from '#node/snapshot/block-writer.ts';
+import {
+  BLOCK_DATA,
+  BLOCK_HEAD,
+  BLOCK_TRAILER,
+  decodeHead,
+  encodeHead,
+  MAGIC,
+  PREAMBLE_BYTES,
+  SnapshotCorruptError,
+} from '#node/snapshot/format.ts';
+
+export interface SizedFile {
+  readonly sizeBytes: number;
+  readonly bytes: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Reads the file up to the end of its head, which determines the new size. A damaged file causes a
+ * {@link SnapshotCorruptError}, either here or while the result is read.
+ */
+export async function withoutSettings(file: SizedFile): Promise<SizedFile> {
+  const filter = new SettingsFilter();
+  async function* filtered(): AsyncGenerator<Uint8Array, void> {
+    for await (const piece of file.bytes) {
+      const output = filter.push(piece);
+      if (output.length > 0) yield output;
+    }
+    filter.end();
+  }
+  const rest = filtered();
+  const first = await rest.next();
+  async function* bytes(): AsyncGenerator<Uint8Array> {
+    if (first.done !== true) yield first.value;
+    yield* rest;
+  }
+  return { sizeBytes: file.sizeBytes - filter.removedBytes, bytes: bytes() };
+}
+
+class SettingsFilter {
+  /** Known once the filter has produced output. */
+  removedBytes = 0;
+  readonly #reader = new BlockReader();
+  readonly #writer = new BlockWriter((bytes) => this.#output.push(bytes.slice()), BLOCK_DATA);
+  readonly #output: Uint8Array[] = [];
+  #offset = 0;
+  #isComplete = false;
+
+  /** Returns the blocks that `piece` completes. */
+  push(piece: Uint8Array): Uint8Array {
+    for (let at = 0; at < piece.length; ) {
+      if (this.#isComplete)
+        throw new SnapshotCorruptError(this.#offset + at, 'bytes after the end');
+      at = this.#reader.take(piece, at);
+      if (this.#reader.complete) this.#copyBlock();
+    }
+    this.#offset += piece.length;
+    const output = new Uint8Array(this.#output.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const block of this.#output.splice(0)) {
+      output.set(block, at);
+      at += block.length;
+    }
+    return output;
+  }
+
+  end(): void {
+    if (!this.#isComplete) throw new SnapshotCorruptError(this.#offset, 'the file ends early');
+  }
+
+  #copyBlock(): void {
+    const { kind, view, start, end } = this.#reader;
+    if (kind === BLOCK_HEAD) {
+      this.#copyHead();
+      return;
+    }
+    this.#writer.setKind(kind);
+    this.#writer.view(view, start, end);
+    this.#writer.flush();
+    this.#isComplete = kind === BLOCK_TRAILER;
+  }
+
+  #copyHead(): void {
+    const { bytes, start, end, version, offset } = this.#reader;
+    const head = decodeHead(bytes.subarray(start, end), version);
+    if (typeof head === 'string') throw new SnapshotCorruptError(offset, head);
+    const payload = encodeHead({ ...head, settings: new Uint8Array(0) });
+    this.removedBytes = end - start - payload.length;
+    const preamble = new Uint8Array(PREAMBLE_BYTES);
+    preamble.set(MAGIC);
+    new DataView(preamble.buffer).setUint32(MAGIC.length, version, true);
+    this.#output.push(preamble);
+    this.#writer.head(payload, BLOCK_HEAD);
+  }
+}
