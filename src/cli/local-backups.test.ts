@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import type { Manifest } from '#backup/catalogue/manifest.ts';
 import { LocalCluster } from '#operator/local/cluster.ts';
 import { defineClusters } from '#operator/local/definition.ts';
 import { loadManifests } from '#operator/local/manifest.ts';
@@ -44,6 +45,8 @@ test('a running cluster is backed up, listed, exported and restored from a termi
   expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}1 keys {2}\d+ B\n$/);
   expect(await holdfast('backups', place)).toBe(made);
   const [object] = made.split(' ');
+  const { parts } = JSON.parse(readFileSync(join(place, object), 'utf8')) as Manifest;
+  expect(readFileSync(join(place, parts[0].object), 'latin1')).not.toContain('+@all');
   const rdb = object.replace('.json', '.rdb');
   expect(await holdfast('export', place, object)).toMatch(`${rdb}: `);
   for (const [from, name, expiry] of [
@@ -55,7 +58,27 @@ test('a running cluster is backed up, listed, exported and restored from a termi
     const said = await holdfast('restore', place, from, manifest, ...where, '--once');
     expect(said).toContain(`${name}: shard 0002 is formed`);
   }
-  const none = holdfast('restore', place, 'none.json', manifestOf(folder, 'none', {}), '--once');
+  const over = holdfast(
+    'restore',
+    place,
+    rdb,
+    join(folder, 'again.json'),
+    '--data',
+    data,
+    '--once',
+  );
+  await expect(over).rejects.toMatchObject({
+    stderr: expect.stringMatching(/again already exists/),
+  });
+  const none = holdfast(
+    'restore',
+    place,
+    'none.json',
+    manifestOf(folder, 'none', {}),
+    '--data',
+    data,
+    '--once',
+  );
   await expect(none).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/none\.json/),

@@ -89,7 +89,8 @@ export const localRestore: Verb = {
   synopsis:
     'restore PLACE BACKUP MANIFEST… [--expiry keep|shift] [--data DIR] [--base-port N] [--once]',
   help: `restore PLACE … runs a new cluster as local does, which begins with the content of BACKUP: as backups names it, or
-an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any number of shards.
+an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any number of shards. Append-only files
+(AOF) are refused: get an RDB file with redis-cli --rdb.
 
   --expiry keep    keys expire at their time, so what is past is gone (default)
   --expiry shift   keys have as much time left as when the backup was made
@@ -107,11 +108,18 @@ an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any 
     const definitions = defineClusters(loadManifests(files));
     if (definitions.length !== 1) throw new UsageError('restore makes one cluster at a time');
     const [definition] = definitions;
+    const directory = String(options['data'] ?? '.data');
+    if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
+      throw new BackupError(
+        `the cluster ${definition.name} already exists in ${directory}, so nothing was restored: ` +
+          'choose another name or another --data folder, or start the existing cluster with "holdfast local"',
+      );
+    }
     const { clusterMode } = definition.spec;
     const access = accessOf(place, options);
     const room = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
     await runClusters(definitions, {
-      directory: String(options['data'] ?? '.data'),
+      directory,
       basePort: readBasePort(options),
       once: options['once'] === true,
       testCommands: false,

@@ -17,6 +17,7 @@ import type { RecordTaker } from '#node/keyspace/record-taker.ts';
 import { DamagedError, EndedError, ensure, TooLargeError } from '#node/rdb/damage.ts';
 import { Piece } from '#node/rdb/piece.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { AofError } from './aof-error.ts';
 import { NO_TAKER } from './no-taker.ts';
 import { type HeadInMaking, RdbCollections } from './rdb-collections.ts';
 import type { ModuleData, RdbContent, RdbDatabase } from './rdb-content.ts';
@@ -96,7 +97,7 @@ export class RdbReader {
     this.#head.accessedAt24 = this.#accessedNow;
   }
 
-  /** Takes the next bytes of the file. Throws {@link RdbCorruptError}, and whatever the taker throws. */
+  /** Takes the next bytes. Throws {@link RdbCorruptError}, {@link AofError}, and whatever the taker throws. */
   push(bytes: Uint8Array): void {
     if (this.#error !== null) throw this.#error;
     const window = this.#window;
@@ -267,6 +268,7 @@ export class RdbReader {
     const server = /^(\w{1,20})-ver$/.exec(field);
     if (server !== null) this.#writer = `${server[1]} ${said}`;
     if (!/^\d{1,15}$/.test(said)) return;
+    if ((field === 'aof-base' || field === 'aof-preamble') && said !== '0') throw new AofError();
     if (field === 'used-mem') this.#memoryBytes = Number(said);
     if (field !== 'ctime') return;
     const { shifts = false, nowMs } = this.#target;

@@ -7,14 +7,24 @@ import {
   type SlotRange,
   totalsOf,
 } from '#backup/catalogue/manifest.ts';
-import { isRdbName, isRdbSource } from '#backup/catalogue/names.ts';
+import { isRdbSource } from '#backup/catalogue/names.ts';
 import type { RestoreTask } from '#backup/catalogue/task.ts';
-import { importRdb, planImport, RDB_LEVEL, RdbCorruptError } from '#backup/convert/rdb.ts';
+import { AofError } from '#backup/convert/aof-error.ts';
+import {
+  importRdb,
+  type PartSource,
+  planImport,
+  RDB_LEVEL,
+  type RdbContent,
+  RdbCorruptError,
+} from '#backup/convert/rdb.ts';
 import type { Reshape, SourceHead } from '#backup/convert/reshape.ts';
-import { type Store, StoreError } from '#backup/store/store.ts';
+import { findSharedKey } from '#backup/convert/shared-keys.ts';
+import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { CourierError } from './errors.ts';
+import { aofRefusal, rdbFiles, refuseAofName } from './rdb-sources.ts';
 import { paced, readManifest, readPart } from './shelf.ts';
 
 /** Called with the size of each piece when it was used. */
@@ -35,8 +45,9 @@ export interface Content {
 /** What a task says of it. */
 export type Wanted = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 
-/** Rejects with the store's errors, `Damaged`, and `TimeUnknown`. */
+/** Rejects with the store's errors, `Damaged`, `UnsupportedSource` and `TimeUnknown`. */
 export async function openContent(store: Store, wanted: Wanted): Promise<Content> {
+  refuseAofName(store, wanted.manifest);
   if (isRdbSource(wanted.manifest)) return await openRdb(store, wanted);
   return await openParts(store, await readManifest(store, wanted.manifest), wanted);
 }
@@ -84,14 +95,15 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promi
       return paced(store, name, after);
     });
   const inWords = (error: unknown): never => {
+    if (error instanceof AofError) throw aofRefusal(store, current);
     if (!(error instanceof RdbCorruptError)) throw error;
-    throw new CourierError('Damaged', `${current} in ${store.place}: ${error.message}`);
+    const remedy = 'get a new RDB file with "redis-cli --rdb dump.rdb"';
+    throw new CourierError('Damaged', `${current} in ${store.place}: ${error.message}; ${remedy}`);
   };
   const terms = { databases: DATABASE_COUNT, nowMs, shifts };
-  const plan = await planImport(
-    filesOf(() => Promise.resolve()),
-    terms,
-  ).catch(inWords);
+  const files = filesOf(() => Promise.resolve());
+  const plan = await planImport(files, terms).catch(inWords);
+  await refuseOverlap(store, names, files, plan.files).catch(inWords);
   const timeless = plan.files.findIndex(({ createdAtMs }) => createdAtMs === 0);
   if (shifts && timeless >= 0) {
     const what = `${names[timeless]} in ${store.place} does not say when it was made: only expiry keep is possible`;
@@ -117,11 +129,32 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promi
   };
 }
 
-/** The file that is named, or all below a folder. */
-async function rdbFiles(store: Store, source: string): Promise<string[]> {
-  if (isRdbName(source)) return [source];
-  const names: string[] = [];
-  for await (const { name } of store.list(source)) if (isRdbName(name)) names.push(name);
-  if (names.length > 0) return names;
-  throw new StoreError('Missing', `no RDB file (.rdb) is below ${source} in ${store.place}`);
+/** Refuses files that give two values for one key or library: they are not the shards of one cluster. */
+async function refuseOverlap(
+  store: Store,
+  names: readonly string[],
+  files: readonly PartSource[],
+  contents: readonly RdbContent[],
+): Promise<void> {
+  const refuse = (what: string, one: number, other: number): never => {
+    throw new CourierError(
+      'UnsupportedSource',
+      `${what} is in both ${names[one]} and ${names[other]} in ${store.place}: ` +
+        'restore a single file, or a folder with exactly one file for each shard',
+    );
+  };
+  const libraries = new Map<string, { file: number; source: Uint8Array }>();
+  for (const [file, content] of contents.entries()) {
+    for (const { name, source } of content.libraries.values()) {
+      const earlier = libraries.get(name);
+      if (earlier !== undefined && Buffer.compare(earlier.source, source) !== 0) {
+        refuse(`a different function library ${name}`, earlier.file, file);
+      }
+      libraries.set(name, { file, source });
+    }
+  }
+  const shared = await findSharedKey(files);
+  if (shared !== null) {
+    refuse(`the key ${JSON.stringify(shared.key.slice(0, 100))}`, ...shared.files);
+  }
 }

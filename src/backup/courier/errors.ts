@@ -7,6 +7,8 @@ export type CourierErrorCode =
   | 'SlotsMove'
   /** What is in the store is not what was put there, or no backup. */
   | 'Damaged'
+  /** The source of a restore holds data that cannot be loaded completely, such as an append-only file. */
+  | 'UnsupportedSource'
   /** The new cluster has no room for it, or cannot hold what is in it. */
   | 'DoesNotFit'
   /** Times cannot be shifted, because it is not known from when on. */
