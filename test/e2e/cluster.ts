@@ -50,6 +50,7 @@ export class Namespace {
   /** The next test goes on meanwhile. Whoever makes a namespace of this name waits, and so does the end of the run. */
   async drop(): Promise<void> {
     if (process.env['E2E_KEEP'] !== undefined) return;
+    await unprotect(this.name);
     await kubectl(['delete', 'namespace', this.name, '--ignore-not-found', '--wait=false']);
   }
 
@@ -129,6 +130,28 @@ export class Namespace {
     const found = await this.kubectl('get', 'events', '--field-selector', selector, '-o', path);
     return found.split('\n').filter((reason) => reason !== '');
   }
+}
+
+/** Switches off deletion protection for all clusters of a namespace, and waits until admission knows it. */
+export async function unprotect(namespace: string): Promise<void> {
+  const path = 'jsonpath={.items[?(@.spec.deletionProtection==true)].metadata.name}';
+  const found = await kubectl(['-n', namespace, 'get', 'memoryclusters', '-o', path]);
+  const names = found.match(/\S+/g) ?? [];
+  if (names.length === 0) return;
+  const patch = JSON.stringify({ spec: { deletionProtection: false } });
+  await kubectl([
+    '-n',
+    namespace,
+    'patch',
+    'memoryclusters',
+    ...names,
+    '--type=merge',
+    '-p',
+    patch,
+  ]);
+  await eventually(`${namespace} can be deleted`, 30_000, () =>
+    kubectl(['delete', 'namespace', namespace, '--ignore-not-found', '--dry-run=server']),
+  );
 }
 
 export function memoryCluster(name: string, spec: object): object {

@@ -1,7 +1,10 @@
 /** A driver that is an executable, such as the lab's. */
 import type { Driver } from './driver.ts';
 import { listNodes } from './driver-nodes.ts';
-import { run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
+
+/** Read before the setup replaces the variable. */
+const GIVEN_KUBECONFIG = process.env['KUBECONFIG'] ?? '';
 
 export function execDriver(executable: string): Driver {
   const call = async (...words: string[]): Promise<void> => {
@@ -9,6 +12,13 @@ export function execDriver(executable: string): Driver {
   };
   return {
     name: executable,
+    async kubeconfig() {
+      if (GIVEN_KUBECONFIG === '') {
+        throw new Error('E2E_DRIVER needs KUBECONFIG to name the test cluster');
+      }
+      const environment = { KUBECONFIG: GIVEN_KUBECONFIG };
+      return await kubectl(['config', 'view', '--raw', '--flatten', '--minify'], { environment });
+    },
     buildAndLoadImage: (image, folder) => call('build-image', image, folder),
     stopNode: (node) => call('node', 'stop', node),
     startNode: (node) => call('node', 'start', node),

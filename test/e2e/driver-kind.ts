@@ -23,8 +23,11 @@ export function kindDriver(): Driver {
   const cuts: [node: string, address: string][] = [];
   return {
     name: `kind cluster ${CLUSTER}`,
-    async buildAndLoadImage(image, folder) {
+    async kubeconfig() {
       await ensureCluster();
+      return await run('kind', ['get', 'kubeconfig', '--name', CLUSTER]);
+    },
+    async buildAndLoadImage(image, folder) {
       await run('docker', ['build', '-t', image, folder], { timeoutMs: 900_000 });
       await run('kind', ['load', 'docker-image', image, '--name', CLUSTER], { timeoutMs: 300_000 });
     },

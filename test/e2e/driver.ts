@@ -13,6 +13,8 @@ export const CONTROL = 'control';
 export interface Driver {
   /** For messages. */
   readonly name: string;
+  /** Returns the content of a kubeconfig for the test cluster alone. Creates the cluster if the driver can. */
+  kubeconfig(): Promise<string>;
   /** Builds the Dockerfile in `folder` and makes the image known to every node. */
   buildAndLoadImage(image: string, folder: string): Promise<void>;
   /** A power cut: nothing is told, nothing is flushed. */

@@ -5,7 +5,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { driver } from './choose-driver.ts';
+import { unprotect } from './cluster.ts';
 import { clientsImage, holdfastImage, makeClientsFolder, PROJECT_FOLDER } from './images.ts';
+import { useOwnKubeconfig } from './kubeconfig.ts';
 import { kubectl, run } from './shell.ts';
 
 export const RELEASE = 'holdfast';
@@ -13,6 +15,7 @@ export const SYSTEM_NAMESPACE = 'holdfast-system';
 
 export async function setup(): Promise<() => Promise<void>> {
   const cluster = driver();
+  await useOwnKubeconfig(cluster);
   const image = holdfastImage();
   console.log(`e2e: on ${cluster.name} with ${image}`);
   if (process.env['E2E_IMAGE'] === undefined) {
@@ -25,8 +28,9 @@ export async function setup(): Promise<() => Promise<void>> {
   }
   await cluster.heal();
   await refuseOtherOperators();
-  await dropNamespaces();
+  // First the operator, which removes the finalizers of whatever earlier runs left.
   await install(image);
+  await dropNamespaces();
   return async () => {
     if (process.env['E2E_KEEP'] !== undefined) return;
     await dropNamespaces();
@@ -71,6 +75,9 @@ async function refuseOtherOperators(): Promise<void> {
 
 /** What earlier runs left. */
 export async function dropNamespaces(): Promise<void> {
+  const path = 'jsonpath={.items[*].metadata.name}';
+  const names = await kubectl(['get', 'namespaces', '-l', 'holdfast.dev/e2e', '-o', path]);
+  for (const name of names.match(/\S+/g) ?? []) await unprotect(name);
   const words = ['delete', 'namespaces', '-l', 'holdfast.dev/e2e', '--ignore-not-found', '--wait'];
   await kubectl(words, { timeoutMs: 600_000 });
 }
