@@ -69,6 +69,11 @@ rbac:
   # Lets the built-in roles view, edit and admin see and change the kinds of Holdfast.
   aggregate: true
 
+admissionPolicy:
+  # The ValidatingAdmissionPolicies that enforce spec.deletionProtection. They are cluster-wide objects, so auto installs
+  # them only if rbac.create is true and Kubernetes has the API. Without them, protected clusters report ProtectionIncomplete.
+  create: auto
+
 metrics:
   service:
     create: true

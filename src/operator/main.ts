@@ -32,6 +32,7 @@ const { values } = parseArgs({
     'run-as-user': { type: 'string', default: '1000' },
     'gone-node-seconds': { type: 'string', default: '1800' },
     backups: { type: 'string', default: '{}' },
+    'admission-policy': { type: 'boolean', default: false },
     'log-level': { type: 'string', default: 'info' },
     version: { type: 'boolean', default: false },
   },
@@ -62,6 +63,7 @@ const operator = new HoldfastOperator({
     userId: userIdOf(values['run-as-user']),
     goneNodeMs: secondsOf(values['gone-node-seconds']) * 1000,
     backups: placeOf(values.backups),
+    hasAdmissionPolicy: values['admission-policy'],
   },
   election:
     values['leader-election'] === 'false'

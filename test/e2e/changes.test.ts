@@ -96,6 +96,26 @@ test('a parameter without a restart, then command level and image with one', asy
   }
 });
 
+test('a typo in a parameter is refused, and members keep the applied value', async () => {
+  await change(namespace, 'shop', { parameters: { 'slowlog-max-len': '64' } });
+  const before = (await namespace.cluster('shop')).status.acl;
+  await Change.begin(namespace, 'shop', { parameters: { 'slowlog-max-len': '64x' } });
+  const refused = { type: 'Accepted', status: 'False', reason: 'ParameterInvalid' };
+  await namespace.waitFor('memorycluster', 'shop', refused);
+  expect((await namespace.cluster('shop')).status.acl).toEqual(before);
+  const get = [
+    'redis-cli',
+    '--tls',
+    '--cacert',
+    '/tls/client/ca.crt',
+    'config',
+    'get',
+    'slowlog-max-len',
+  ];
+  expect(await namespace.kubectl('exec', `${MEMBERS[0]}-0`, '--', ...get)).toMatch(/^64$/m);
+  await change(namespace, 'shop', { parameters: { 'slowlog-max-len': '64' } });
+});
+
 test("a larger node type, while a replica's zone has no power, and the smaller one again", async () => {
   const { status } = await namespace.cluster('shop');
   const replica = MEMBERS.find((name) => name !== status.shards[0].primary) ?? '';

@@ -58,6 +58,18 @@ test('pods name no id on OpenShift, and the one that is asked for anywhere', asy
   ]);
 });
 
+test('the admission policy is installed by default, and left out if the chart may not create RBAC objects', async () => {
+  const parts = async (set: string): Promise<number> => {
+    const text = await helm('template', OTHER, CHART, '--set', `crds.create=false,${set}`);
+    return text.match(/^kind: ValidatingAdmissionPolicy|--admission-policy/gm)?.length ?? 0;
+  };
+  expect(await parts('watchNamespaces={shop}')).toBe(7);
+  expect(await parts('admissionPolicy=null')).toBe(7);
+  expect(await parts('admissionPolicy.create=false')).toBe(0);
+  expect(await parts('rbac.create=false')).toBe(0);
+  expect(await parts('rbac.create=false,admissionPolicy.create=true')).toBe(7);
+});
+
 test('a place for the backups of all clusters reaches the operator, and half of one is refused', async () => {
   const render = (set: string): Promise<string> =>
     helm('template', OTHER, CHART, '--set', `crds.create=false,${set}`);

@@ -1,7 +1,8 @@
 /** Deleting a MemoryCluster removes what it owns; claims go by storage.reclaimPolicy; volumes are never formed over. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { memoryCluster, Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
+import { Change, change } from './change.ts';
+import { memoryCluster, Namespace, unprotect } from './cluster.ts';
+import { eventually, kubectl } from './shell.ts';
 
 let namespace: Namespace;
 
@@ -27,11 +28,33 @@ async function gone(cluster: string, kinds: string): Promise<void> {
   });
 }
 
-test('with Delete everything goes, claims too', async () => {
+test('deletion protection refuses users but not the operator; without it Delete removes everything', async () => {
+  const storage = { reclaimPolicy: 'Delete' };
   await namespace.apply(
-    memoryCluster('brief', { numShards: 1, storage: { reclaimPolicy: 'Delete' } }),
+    memoryCluster('brief', { numReplicasPerShard: 2, storage, deletionProtection: true }),
   );
   await namespace.ready('brief');
+  const collection = `/apis/holdfast.dev/v1alpha1/namespaces/${namespace.name}/memoryclusters`;
+  const claims = `/api/v1/namespaces/${namespace.name}/persistentvolumeclaims`;
+  const refused = /MemoryCluster brief.* has deletion protection/;
+  // After a first installation the API server needs up to 30 s to discover the CRD.
+  const claim = () => namespace.kubectl('delete', 'pvc', 'brief-0001-001-1', '--dry-run=server');
+  await expect.poll(() => claim().catch(String), { timeout: 60_000 }).toMatch(refused);
+  for (const words of [
+    ['memorycluster', 'brief'],
+    ['namespace', namespace.name],
+    ['--raw', collection],
+    ['--raw', claims],
+  ]) {
+    await expect(namespace.kubectl('delete', ...words)).rejects.toThrow(refused);
+  }
+  await change(namespace, 'brief', { numReplicasPerShard: 1 });
+  await eventually('the operator deletes the claim of the removed member', 60_000, async () =>
+    (await namespace.list('pvc', 'holdfast.dev/member=brief-0001-003')).length === 0
+      ? true
+      : undefined,
+  );
+  await unprotect(namespace.name);
   await namespace.kubectl('delete', 'memorycluster', 'brief', '--wait');
   await gone('brief', `${OWNED},secrets,persistentvolumeclaims`);
 });
@@ -74,4 +97,38 @@ test('suspend takes the pods away and keeps the data; resume brings both back', 
   await namespace.apply(memoryCluster('nap', { numShards: 1 }));
   await namespace.ready('nap');
   await namespace.settled('nap');
+});
+
+test('a final snapshot of an adopted predecessor does not count; a deleted namespace waits for none', async () => {
+  const resources = { requests: { storage: '1Gi' } };
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'backups' } };
+  const spec = { finalSnapshotName: 'goodbye', backups: { volumeClaim: { name: 'backups' } } };
+  await namespace.apply(
+    { ...claim, spec: { accessModes: ['ReadWriteOnce'], resources } },
+    memoryCluster('last', { ...spec, numReplicasPerShard: 0, tlsEnabled: false }),
+  );
+  await namespace.ready('last');
+  const { clusterId } = (await namespace.cluster('last')).status;
+  await expect(
+    namespace.kubectl('delete', 'memorycluster', 'last', '--cascade=foreground'),
+  ).rejects.toThrow('needs its members for the final snapshot');
+  await namespace.kubectl('delete', 'memorycluster', 'last', '--wait');
+  await gone('last', OWNED);
+  const storage = { adoptClusterId: clusterId, reclaimPolicy: 'Delete' };
+  await namespace.apply(
+    memoryCluster('last', { ...spec, numReplicasPerShard: 0, tlsEnabled: false, storage }),
+  );
+  await namespace.ready('last');
+  await namespace.kubectl('exec', 'last-0001-001-0', '--', 'redis-cli', 'set', 'newer', 'data');
+  await namespace.kubectl('delete', 'memorycluster', 'last', '--wait=false');
+  const stalled = { type: 'Stalled', status: 'True', reason: 'FinalSnapshotMissing' };
+  await namespace.waitFor('memorycluster', 'last', stalled);
+  await Change.begin(namespace, 'last', { finalSnapshotName: 'goodbye-2' });
+  await namespace.kubectl('wait', '--for=delete', 'memorycluster/last', '--timeout=3m');
+  const snapshots = await namespace.list('snapshots');
+  expect(snapshots.map(({ status }) => status?.['keys'])).toEqual([0, 1]);
+
+  const nap = await Change.begin(namespace, 'nap', { ...spec, finalSnapshotName: 'never' });
+  await nap.seen();
+  await kubectl(['delete', 'namespace', namespace.name, '--wait']);
 });

@@ -124,3 +124,11 @@ seccompProfile:
 {{- define "holdfast.testCluster" -}}
 {{- default (printf "%s-test" (include "holdfast.fullname" . | trunc 30 | trimSuffix "-")) .Values.test.cluster -}}
 {{- end -}}
+
+{{/* Not empty if the chart installs the admission policy. Values that are reused from an older release lack the key. */}}
+{{- define "holdfast.admissionPolicy" -}}
+{{- $create := dig "create" "auto" (default dict .Values.admissionPolicy) | toString -}}
+{{- if or (eq $create "true") (and (eq $create "auto") .Values.rbac.create (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1")) -}}
+true
+{{- end -}}
+{{- end -}}

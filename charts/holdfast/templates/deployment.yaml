@@ -56,6 +56,9 @@ spec:
         {{- with .Values.backups }}
         - {{ printf "--backups=%s" (toJson .) | quote }}
         {{- end }}
+        {{- if include "holdfast.admissionPolicy" . }}
+        - --admission-policy
+        {{- end }}
         - --log-level={{ .Values.logLevel }}
         env:
         - name: POD_NAME

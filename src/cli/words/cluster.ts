@@ -201,6 +201,9 @@ function withoutGuesses(
   });
 }
 
+/** Conditions that report a problem when they are true. */
+const WARNINGS = ['CPULimited', 'ProtectionIncomplete'];
+
 function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   // the memory that volumes are too small for may be the very mistake, and a volume never shrinks
   const findsNoNode = conditions.some(({ reason }) => reason === 'Unschedulable');
@@ -208,7 +211,7 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
     !isDiskFull(one) && !(findsNoNode && one.reason === 'TooSmall');
   return [
     ...ADVICE.flatMap((type) => conditions.filter((one) => isBroken(one, type) && holds(one))),
-    ...conditions.filter(({ type, status }) => type === 'CPULimited' && status === 'True'),
+    ...conditions.filter(({ type, status }) => WARNINGS.includes(type) && status === 'True'),
   ].map(findingOf);
 }
 

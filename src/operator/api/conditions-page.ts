@@ -1,11 +1,10 @@
 /** docs/CONDITIONS.md: what people read who look up a reason. Pure; generate.ts writes it. */
+import { ACL_CONDITIONS, USER_CONDITIONS } from './access-conditions.ts';
 import {
-  ACL_CONDITIONS,
   CLUSTER_CONDITIONS,
   type ConditionInfo,
   ONLY_WHILE_TRUE,
   type ReasonInfo,
-  USER_CONDITIONS,
 } from './conditions.ts';
 import { SNAPSHOT_CONDITIONS } from './snapshot-conditions.ts';
 import type { Kind } from './kinds.ts';

@@ -1,13 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import {
-  ACL_CONDITIONS,
-  CLUSTER_CONDITIONS,
-  mergeConditions,
-  ONLY_WHILE_TRUE,
-  USER_CONDITIONS,
-} from './conditions.ts';
+import { ACL_CONDITIONS, USER_CONDITIONS } from './access-conditions.ts';
+import { CLUSTER_CONDITIONS, mergeConditions, ONLY_WHILE_TRUE } from './conditions.ts';
 import { SNAPSHOT_CONDITIONS } from './snapshot-conditions.ts';
 
 const ready = {
@@ -68,5 +63,5 @@ test('types and reasons are CamelCase words, and some code sets each of them', (
 });
 
 test('kstatus conditions exist only while they are true', () => {
-  expect(ONLY_WHILE_TRUE).toEqual(['Reconciling', 'Stalled', 'CPULimited']);
+  expect(ONLY_WHILE_TRUE).toEqual(['Reconciling', 'Stalled', 'CPULimited', 'ProtectionIncomplete']);
 });

@@ -102,6 +102,10 @@ export const CLUSTER_CONDITIONS = {
         '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit into what would be left.',
         'The message has the numbers. Ask for more, or delete data.',
       ],
+      ParameterInvalid: [
+        'A value in `parameters` is invalid, or an unknown name replaced an applied parameter. The applied value stays.',
+        'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
+      ],
       NameInvalid: [
         '`tls.extraNames` has an address that is none; the certificate is made without it.',
         'Correct or remove it.',
@@ -346,10 +350,15 @@ export const CLUSTER_CONDITIONS = {
         'The API server refuses an object that the cluster needs; only what depends on it waits.',
         'Put right what the message says: a quota, a policy, a right of the operator. It is tried again within 30 s.',
       ],
+      DeletionProtected: [
+        'The cluster or its CRD was deleted while `deletionProtection` was set. The cluster keeps running.',
+        'Set `deletionProtection` to false to complete the deletion. To keep the data, first make sure that ' +
+          '`storage.reclaimPolicy` is `Retain`, and adopt the volumes afterwards.',
+      ],
       FinalSnapshotMissing: [
-        'The cluster was deleted, and lives until its last Snapshot is complete.',
-        'See to what the message names. Delete a Snapshot that failed for another try, or empty `finalSnapshotName` to ' +
-          'do without.',
+        'The cluster was deleted, and keeps running until its final Snapshot is complete.',
+        'Fix the error in the message. Delete a failed Snapshot to retry, change `finalSnapshotName` if the name is ' +
+          'taken, or clear it to delete the cluster without a final Snapshot.',
       ],
       RestoreFailed: [
         'The backup cannot be brought to the members. Nothing of it is served. It is tried again every few minutes, ' +
@@ -398,65 +407,14 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
-} as const satisfies Readonly<Record<string, ConditionInfo>>;
-
-export const USER_CONDITIONS = {
-  Accepted: {
-    meaning: 'The user is valid.',
+  ProtectionIncomplete: {
+    meaning: '`deletionProtection` is set but is only partly enforced.',
     reasons: {
-      Accepted: 'The user is valid.',
-      Invalid: INVALID,
-      AccessStringInvalid: [
-        'The access string means nothing to the engine.',
-        'Correct the rule that the message names.',
+      NoAdmissionPolicy: [
+        'The chart was installed without its admission policy. A finalizer keeps a deleted cluster running, but its ' +
+          'claims and its namespace can be deleted.',
+        'Have a cluster administrator upgrade the chart with `admissionPolicy.create` set to true.',
       ],
-    },
-  },
-  Ready: {
-    meaning: 'The user can be used by an ACL.',
-    reasons: {
-      Active: 'The user can be used by an ACL.',
-      NotAccepted: ['The user is not accepted.', 'Correct what the condition `Accepted` names.'],
-      SecretNotFound: [
-        'A Secret with a password does not exist.',
-        'Create it. What was last applied of the user stays until then.',
-      ],
-      SecretKeyMissing: [
-        'A Secret lacks the key of the password.',
-        'Add the key, or correct its name in `authenticationMode.passwords`.',
-      ],
-      PasswordLength: [
-        'A password has fewer than 16 or more than 128 characters.',
-        'Choose another password.',
-      ],
-      Refused: [
-        'A member of a cluster leaves the user out because it does not know one of its rules.',
-        'Take the rule out of the access string, or have the members follow to a newer image.',
-      ],
-    },
-  },
-} as const satisfies Readonly<Record<string, ConditionInfo>>;
-
-export const ACL_CONDITIONS = {
-  Accepted: {
-    meaning: 'The ACL is valid.',
-    reasons: { Accepted: 'The ACL is valid.', Invalid: INVALID },
-  },
-  Ready: {
-    meaning: 'Every user that it names is ready.',
-    reasons: {
-      Active: 'Every user that it names is ready.',
-      ActiveDefaultOff:
-        'Every user that it names is ready; `default` is off, because there is no User of that name.',
-      UserNotFound: [
-        'A user that it names does not exist; the others are in force.',
-        'Create the User, or take its name out.',
-      ],
-      UserNotReady: [
-        'A user that it names is not ready; what was last applied of it stays.',
-        'See the conditions of that User.',
-      ],
-      NotAccepted: ['The ACL is not accepted.', 'Correct what the condition `Accepted` names.'],
     },
   },
 } as const satisfies Readonly<Record<string, ConditionInfo>>;
@@ -474,6 +432,7 @@ export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'Reconciling',
   'Stalled',
   'CPULimited',
+  'ProtectionIncomplete',
 ];
 
 /** A condition as the controllers decide it; {@link mergeConditions} adds the times. */

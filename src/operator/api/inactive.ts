@@ -16,7 +16,6 @@ const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> =
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !isPlace(spec.backups),
   'tls.issuerRef': (spec) => spec.tls.issuerRef !== undefined,
   external: (spec) => spec.external !== undefined,
-  deletionProtection: (spec) => spec.deletionProtection,
 };
 
 function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec): boolean {

@@ -60,7 +60,8 @@ const memoryDbFields = {
   parameterGroupName: objectName('Name of a parameter group. Accepted, without effect for now.'),
   parameters: present(
     map(
-      'Engine parameters by name, such as slowlog-max-len. status.inactiveFields names those without effect.',
+      'Engine parameters by name, such as slowlog-max-len. An invalid value is refused and the applied one stays. ' +
+        'status.inactiveFields lists unknown names.',
       text('The value of the parameter.', { maxLength: 256 }),
       100,
     ),
@@ -371,7 +372,9 @@ const switchFields = {
   paused: defaulted(flag('The operator only observes.'), false),
   suspend: defaulted(flag('No pods; claims and everything else stay.'), false),
   deletionProtection: defaulted(
-    flag('Deleting the object does not delete the cluster. Accepted, without effect for now.'),
+    flag(
+      'Refuses the deletion of the cluster, its claims and its namespace until this is false again.',
+    ),
     false,
   ),
 };

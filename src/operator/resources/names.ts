@@ -50,6 +50,8 @@ export const ANNOTATIONS = {
   clusterId: 'holdfast.dev/cluster-id',
   memberId: 'holdfast.dev/member-id',
   zone: 'holdfast.dev/zone',
+  /** On Snapshots that the operator creates: the UID of their MemoryCluster. */
+  clusterUid: 'holdfast.dev/cluster-uid',
   /** On couriers: who waits for them, as `Kind/name`. */
   sentBy: 'holdfast.dev/sent-by',
 } as const;
@@ -65,6 +67,7 @@ export const COMMANDS = [
 ] as const;
 
 export const FINALIZERS = {
+  deletionProtection: 'holdfast.dev/deletion-protection',
   finalSnapshot: 'holdfast.dev/final-snapshot',
   objectStore: 'holdfast.dev/object-store',
 } as const;

@@ -126,7 +126,7 @@ spec:
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 parameters:
-                  description: Engine parameters by name, such as slowlog-max-len. status.inactiveFields names those without effect.
+                  description: Engine parameters by name, such as slowlog-max-len. An invalid value is refused and the applied one stays. status.inactiveFields lists unknown names.
                   type: object
                   maxProperties: 100
                   additionalProperties:
@@ -1002,7 +1002,7 @@ spec:
                   type: boolean
                   default: false
                 deletionProtection:
-                  description: Deleting the object does not delete the cluster. Accepted, without effect for now.
+                  description: Refuses the deletion of the cluster, its claims and its namespace until this is false again.
                   type: boolean
                   default: false
               x-kubernetes-validations:

@@ -1,7 +1,8 @@
 /** The status of an ACL, from its users and from what its clusters have applied. Pure. */
 import { andMore } from '#operator/api/and-more.ts';
 import { mergeConditions } from '#operator/api/conditions.ts';
-import type { ACL_CONDITIONS, ConditionIntent } from '#operator/api/conditions.ts';
+import type { ACL_CONDITIONS } from '#operator/api/access-conditions.ts';
+import type { ConditionIntent } from '#operator/api/conditions.ts';
 import type { AclStatus } from '#operator/api/acl.ts';
 import type { Acl } from '#operator/api/kinds.ts';
 import { describeErrors } from '#operator/api/parse.ts';

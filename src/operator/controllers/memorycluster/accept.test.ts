@@ -7,6 +7,7 @@ import {
   inShort,
   news,
   NOW,
+  openSettings,
   reasonOf,
   running,
   serving,
@@ -25,6 +26,7 @@ const REFUSED: readonly [string, object, string][] = [
     'MemoryTooSmall',
   ],
   ['an address that is none', { tls: { extraNames: ['10.0.0.256'] } }, 'NameInvalid'],
+  ['an invalid parameter', { parameters: { timeout: 'soon' } }, 'ParameterInvalid'],
   ['a window that is too short', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
 ];
 
@@ -197,4 +199,28 @@ test('cluster mode is turned on when the further databases are empty, and not be
   expect(wantsNews(headless)).toEqual(['ChangeNotSupported', '0']);
   // log members stay as they are
   expect(wantsNews(asked)).toEqual(['Accepted', '2']);
+});
+
+const LRU = { 'maxmemory-policy': 'allkeys-lru' };
+
+test.each([
+  ['a typo in a value', { 'maxmemory-policy': 'allkeys-lruu' }, LRU, 'ParameterInvalid'],
+  ['an empty value', { 'maxmemory-policy': '' }, LRU, 'ParameterInvalid'],
+  ['a typo in a name', { 'maxmemory-polcy': 'allkeys-lru' }, LRU, 'ParameterInvalid'],
+  ['a value out of range', { ...LRU, 'maxmemory-samples': '65' }, LRU, 'ParameterInvalid'],
+  ['an unknown name beside it', { ...LRU, activedefrag: 'yes' }, LRU, 'Accepted'],
+  ['its removal', {}, {}, 'Accepted'],
+])('an applied parameter after %s', (_, changes, kept, reason) => {
+  const parameters = { ...changes, timeout: '60' };
+  const { object, cluster } = created({ spec: { parameters } });
+  const settings = { ...openSettings(1), parameters: LRU };
+  let observed = { ...serving(), object, cluster, settings, previous: plan(serving(), NOW).status };
+  // The second reconcile sees the status of the first.
+  for (const _round of [1, 2]) {
+    const { actions, status } = plan(observed, NOW);
+    expect(reasonOf(status, 'Accepted')).toBe(reason);
+    const stored = actions.find((action) => action.type === 'store-settings');
+    expect(stored?.settings.parameters).toEqual({ ...kept, timeout: '60' });
+    observed = { ...observed, previous: status };
+  }
 });

@@ -31,6 +31,7 @@ import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './adoption.ts';
 import { whyStillPlain } from './cluster-mode.ts';
 import type { Observed } from './observed.ts';
+import { decideParameters } from './parameters.ts';
 import { setsOf } from './roster.ts';
 import { decideShards } from './shape.ts';
 
@@ -90,6 +91,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
     ...judgeClusterMode(observed, built, spec, patch),
     ...judgeEncryption(observed, built, spec, patch),
     ...judgeOrigin(observed, isNew),
+    ...judgeParameters(observed, spec, patch),
     ...judgeNames(spec),
     ...judgeWindow(spec),
   ];
@@ -161,6 +163,16 @@ function judgeClusterMode(
   if (message === null) return [];
   patch.clusterMode = false;
   return [{ reason: 'ChangeNotSupported', message }];
+}
+
+function judgeParameters(
+  observed: Observed,
+  spec: MemoryClusterSpec,
+  patch: Patch,
+): readonly Refusal[] {
+  const { parameters, errors } = decideParameters(observed, spec.parameters);
+  patch.parameters = parameters;
+  return errors.map((message) => ({ reason: 'ParameterInvalid', message }));
 }
 
 function bytesOf(quantity: string): number {

@@ -12,6 +12,7 @@ import { isReshaping } from '#operator/topology/shard.ts';
 import { hasFullDisk, isHealthy } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { clusterIdOf, REMOVE_CLAIMS } from './adoption.ts';
+import { type DeletionPlan, protectionIncomplete } from './deletion.ts';
 import { SLOTS_WAIT } from './exclusion.ts';
 import { replacing } from './membership.ts';
 import type { SettingsPlan } from './members.ts';
@@ -24,7 +25,6 @@ import type { Observed, Obstacle } from './observed.ts';
 import type { OrdersPlan } from './orders.ts';
 import { lastingObstacles, outgrownVolumes } from './outgrown-volumes.ts';
 import { backupHealth } from './snapshots.ts';
-import type { FinalSnapshot } from './snapshots.ts';
 import type { UpgradePlan } from './upgrade.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
@@ -37,7 +37,7 @@ export interface Findings {
   readonly rollout: RolloutPlan;
   readonly spread: SpreadJudgement;
   readonly upgrade: UpgradePlan;
-  readonly last: FinalSnapshot;
+  readonly deletion: DeletionPlan;
 }
 
 /** Of a spec that cannot be read at all. */
@@ -67,6 +67,7 @@ export function judgeAll(findings: Findings, now: string): readonly ClusterInten
     withHeldSlots(reconciling(findings), findings),
     stalled(findings),
     cpuLimited(findings),
+    protectionIncomplete(view),
   ];
   return judged.filter((intent) => intent !== null);
 }
@@ -436,10 +437,7 @@ function stalled(findings: Findings): ClusterIntent | null {
     const { message } = accepted(findings);
     return { type, status: 'True', reason: 'NotAccepted', message };
   }
-  if (findings.last.trouble !== '') {
-    const message = `the last snapshot is not made: ${findings.last.trouble}`;
-    return { type, status: 'True', reason: 'FinalSnapshotMissing', message };
-  }
+  if (findings.deletion.stalled !== null) return findings.deletion.stalled;
   const obstacles = lastingObstacles(view);
   if (obstacles.length > 0) {
     const message = andMore(obstacles.map(describeObstacle), '; ');

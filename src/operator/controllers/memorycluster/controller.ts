@@ -186,12 +186,12 @@ export class MemoryClusterController {
 }
 
 /** null: not known now. A cache is always full, and wants no more shards for that. */
-function shardsWanted({ cluster, members }: Observed, count: number): number | null {
+function shardsWanted({ cluster, members, settings }: Observed, count: number): number | null {
   const primaries = [...members.values()].flatMap(({ status }) =>
     status?.role === 'primary' && status.lease ? [status] : [],
   );
   if (!cluster.ok || count === 0 || primaries.length !== count) return null;
-  const policy = cluster.value.spec.parameters['maxmemory-policy'] ?? '';
+  const policy = settings?.parameters['maxmemory-policy'] ?? '';
   return policy.startsWith('allkeys-') ? count : wantedShards(primaries);
 }
 

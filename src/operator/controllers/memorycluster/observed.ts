@@ -28,6 +28,8 @@ export interface OperatorConfig {
   readonly goneNodeMs: number;
   /** For clusters that name no place; null: they have none. */
   readonly backups: BackupPlace | null;
+  /** True if the chart installed the admission policy that enforces `deletionProtection`. */
+  readonly hasAdmissionPolicy: boolean;
 }
 
 /** A certificate as it is in its Secret. */
@@ -120,6 +122,8 @@ export interface SnapshotFacts {
   readonly source: 'manual' | 'automated' | 'final';
   /** Whose it is, when the operator has made it; else ''. */
   readonly clusterId: string;
+  /** The UID of the MemoryCluster that it was created for, if the operator recorded that. */
+  readonly clusterUid?: string | undefined;
   readonly phase: string;
   /** RFC 3339. */
   readonly createdAt: string;

@@ -13,6 +13,7 @@ import { claimOf, viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
 import { spreadOf } from './conditions.ts';
+import { planDeletion } from './deletion.ts';
 import { membershipActions } from './membership.ts';
 import { formationActions, peerActions, planSettings } from './members.ts';
 import { goneVolumes, replacementOf, tellOf } from './gone-volumes.ts';
@@ -24,7 +25,7 @@ import { planOrders } from './orders.ts';
 import { planVolumes } from './outgrown-volumes.ts';
 import { recoveryActions } from './recovery.ts';
 import { report, reportUnreadable } from './report.ts';
-import { automaticSnapshots, finalSnapshot } from './snapshots.ts';
+import { automaticSnapshots } from './snapshots.ts';
 import { restoreActions } from './restore.ts';
 import { planRollout, roleActions } from './rollout.ts';
 import { planUpgrade, standingOf } from './upgrade.ts';
@@ -54,8 +55,8 @@ const ASLEEP_MS = 30_000;
 /** @param now RFC 3339 */
 export function plan(observed: Observed, now: string): Plan {
   const view = viewCluster(observed, now);
-  const last = finalSnapshot(observed, view);
-  const { finalizers } = last;
+  const deletion = planDeletion(observed, view);
+  const { finalizers, heldBy } = deletion;
   if (view === null) {
     const status = reportUnreadable(observed, now);
     const events = tell(observed, status);
@@ -75,7 +76,7 @@ export function plan(observed: Observed, now: string): Plan {
   const upgrade = planUpgrade(view, rollout, now);
   const standing = standingOf(view, rollout, upgrade);
   const status = report(
-    { view, settings, orders, rollout, spread: spreadOf(view), upgrade, last },
+    { view, settings, orders, rollout, spread: spreadOf(view), upgrade, deletion },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
@@ -85,12 +86,12 @@ export function plan(observed: Observed, now: string): Plan {
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
   }
   const { context } = view;
-  const deleting = observed.object.metadata.deletionTimestamp !== undefined && !last.holds;
+  const deleting = observed.object.metadata.deletionTimestamp !== undefined && heldBy === null;
   if (deleting || context.spec.paused || view.intent.waits) {
     const events = tell(observed, status);
     // What the spec waits for may be a Secret, which nobody watches.
-    const requeueAfterMs = view.intent.waits || last.holds ? LEAST_IDLE_MS : ASLEEP_MS;
-    const { actions } = last;
+    const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? LEAST_IDLE_MS : ASLEEP_MS;
+    const { actions } = deletion;
     return { actions, status, events, context, requeueAfterMs, finalizers, standing };
   }
   const gone = goneVolumes(view, now);
@@ -111,7 +112,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...commandActions(view),
     ...recoveryActions(view),
     ...rollout.actions,
-    ...(last.holds ? last.actions : automaticSnapshots(view, now)),
+    ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
   ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
   const requeueAfterMs = follows ? BUSY_MS : requeueAfter(view, status);
   return { actions, status, events, context, requeueAfterMs, finalizers, standing };
@@ -191,6 +192,7 @@ const TOLD: Readonly<Record<string, 'True' | 'False'>> = {
   TLSReady: 'True',
   BackupHealthy: 'True',
   Stalled: 'False',
+  ProtectionIncomplete: 'False',
 };
 
 /** Reasons that are a step on the way, not news. */

@@ -46,7 +46,7 @@ export function reportUnreadable(observed: Observed, now: string): MemoryCluster
 
 /** @param now RFC 3339 */
 export function report(findings: Findings, now: string): MemoryClusterStatus {
-  const { view, settings, orders, rollout, spread, last } = findings;
+  const { view, settings, orders, rollout, spread, deletion } = findings;
   const { observed, context, intent } = view;
   const { spec } = context;
   const { previous } = observed;
@@ -56,10 +56,12 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
   const first = view.shards.find(({ leaving }) => !leaving);
   const failover = lastFailover(view, shards, now);
   const primary = primaryHost(context);
-  const deleting = observed.object.metadata.deletionTimestamp !== undefined;
+  const { heldBy } = deletion;
+  const deleting =
+    observed.object.metadata.deletionTimestamp !== undefined && heldBy !== 'protection';
   return {
     observedGeneration: generation,
-    phase: !deleting ? phaseOf(findings) : last.holds ? 'snapshotting' : 'deleting',
+    phase: !deleting ? phaseOf(findings) : heldBy === 'snapshot' ? 'snapshotting' : 'deleting',
     ...(view.clusterId === '' ? {} : { clusterId: view.clusterId }),
     endpoint: { address: clientHost(context), port: spec.port },
     ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),

@@ -26,6 +26,7 @@ function factsOf(snapshot: KubeObject): SnapshotFacts {
     uid,
     source: sourceOf(labels),
     clusterId: annotations?.[ANNOTATIONS.clusterId] ?? '',
+    clusterUid: annotations?.[ANNOTATIONS.clusterUid],
     phase: stringAt(snapshot, 'status', 'phase'),
     createdAt: creationTimestamp,
     completedAt: stringAt(snapshot, 'status', 'completedAt'),

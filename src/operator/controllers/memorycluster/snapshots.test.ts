@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { SnapshotFacts, Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import type { Plan } from './plan.ts';
-import { CLUSTER_ID, news, running, serving } from './testing/observations.ts';
+import { CLUSTER_ID, news, reasonOf, running, serving } from './testing/observations.ts';
 
 const SPEC = {
   backups: { volumeClaim: { name: 'backups' } },
@@ -46,6 +46,11 @@ test('in its window a cluster makes one snapshot of itself, which outlives it', 
   expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')]))).toEqual([]);
   expect(news(at(DAY, []))).toEqual([]);
   expect(news(at(NIGHT, [], { snapshotRetentionLimit: 0 }))).toEqual([]);
+});
+
+test('a nightly snapshot gets another name if an earlier cluster has used its name', () => {
+  const earlier = snapshot(NIGHT, 'available', { name: 'shop-auto-20260110', clusterId: 'other' });
+  expect(news(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
 });
 
 test('one that failed is tried again after a while, three times in a window', () => {
@@ -221,7 +226,15 @@ test('when it is deleted it lives on until its last snapshot is complete', () =>
 
 test.each([
   ['failed', goodbye('failed'), 'goodbye: the disk is full'],
-  ['is of somebody else', goodbye('available', { source: 'manual' }), 'name another one'],
+  [
+    'is of somebody else',
+    goodbye('available', { source: 'manual' }),
+    'change spec.finalSnapshotName',
+  ],
+  ['predates the deletion', goodbye('available', { createdAt: NIGHT }), 'already exists'],
+  ['is of a predecessor', goodbye('available', { clusterUid: 'uid-earlier' }), 'already exists'],
+  ['is of another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
+  ['is a copy', goodbye('available', { copyOf: 'monday' }), 'already exists'],
 ])('a last snapshot that %s is said, and holds the cluster', (_, found, words) => {
   const planned = plan(deleted(serving({ spec: LAST }), [found]), DAY);
   expect(planned.finalizers).toBeNull();
@@ -248,4 +261,37 @@ test('neither a cluster without data nor a namespace that is deleted waits for a
   expect(plan(going, DAY).finalizers).toEqual([]);
   const begun = goodbye('pending', { reason: 'Refused', message });
   expect(plan(deleted(serving({ spec: LAST }), [begun]), DAY).finalizers).toEqual([]);
+});
+
+test('the final snapshot is not skipped for an invalid spec, or while a shard has no record', () => {
+  const observed = serving({ spec: { ...LAST, numShards: 2 } });
+  const invalid = { ...observed, cluster: { ok: false, errors: [] } } as const;
+  const growing = { ...observed, records: new Map([...observed.records].slice(0, 1)) };
+  const collected = { ...observed, previous: plan(observed, DAY).status, records: new Map() };
+  for (const one of [invalid, growing, collected]) {
+    expect(plan(deleted(one), DAY).finalizers).toBeNull();
+  }
+});
+
+test('a protected cluster that is deleted keeps running, and takes its final snapshot once released', () => {
+  const observed = serving({ spec: { ...LAST, deletionProtection: true } });
+  const finalizers = ['holdfast.dev/deletion-protection', FINALIZER];
+  expect(plan(observed, DAY).finalizers).toEqual(finalizers);
+  const metadata = { ...observed.object.metadata, deletionTimestamp: DAY, finalizers };
+  const gone = (one: Observed): Observed => ({ ...one, object: { ...one.object, metadata } });
+  const held = plan(gone(observed), DAY);
+  expect(held).toMatchObject({ finalizers: null, status: { phase: 'available' } });
+  expect(reasonOf(held.status, 'Stalled')).toBe('DeletionProtected');
+  expect(news(held)).toEqual([]);
+  expect(news(plan(gone(serving({ spec: LAST })), DAY))).toEqual(['create Snapshot goodbye']);
+  expect(plan(gone(serving()), DAY).finalizers).toEqual([]);
+});
+
+test('deletion protection without the admission policy is reported', () => {
+  const observed = serving({ spec: { deletionProtection: true } });
+  expect(reasonOf(plan(observed, DAY).status, 'ProtectionIncomplete')).toBe('');
+  const operator = { ...observed.operator, hasAdmissionPolicy: false };
+  const { status, events } = plan({ ...observed, operator }, DAY);
+  expect(reasonOf(status, 'ProtectionIncomplete')).toBe('NoAdmissionPolicy');
+  expect(events).toContainEqual(expect.objectContaining({ reason: 'NoAdmissionPolicy' }));
 });

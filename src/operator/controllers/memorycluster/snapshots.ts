@@ -1,17 +1,17 @@
 /**
- * The Snapshots that a cluster makes of itself: one in each snapshotWindow, kept for snapshotRetentionLimit days, its
- * copy in another place, and a last one before the cluster is deleted. Those that a person has made are never touched,
- * nor those of an earlier cluster of the same name, nor the newest good one. Pure.
+ * The automatic Snapshots of a cluster: one in each snapshotWindow, kept for snapshotRetentionLimit days, and its copy
+ * in another location. Retention never deletes a manual Snapshot, one of an earlier cluster of the same name, or the
+ * newest good one. Pure.
  */
 import { isPlace } from '#operator/api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#operator/api/conditions.ts';
 import { API_VERSION } from '#operator/api/kinds.ts';
-import { OPERATOR_NAME, ANNOTATIONS, FINALIZERS, LABELS } from '#operator/resources/names.ts';
+import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#operator/resources/names.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
 import type { Action } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { Observed, SnapshotFacts } from './observed.ts';
+import type { SnapshotFacts } from './observed.ts';
 
 const DAY_MS = 86_400_000;
 /** In one window, when they fail. */
@@ -47,7 +47,7 @@ function tonight(view: ClusterView, own: readonly SnapshotFacts[], now: string):
   const tries = own.filter(({ createdAt }) => Date.parse(createdAt) >= openedAtMs);
   if (!isDue(tries, now)) return [];
   const day = new Date(openedAtMs).toISOString().slice(0, 10).replaceAll('-', '');
-  const name = `${context.name}-auto-${day}${ordinalAfter(tries)}`;
+  const name = freeName(view, `${context.name}-auto-${day}`, tries);
   const spec = { clusterName: context.name, deletionPolicy: 'Delete' };
   return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
 }
@@ -60,7 +60,7 @@ function copying(view: ClusterView, now: string): readonly Action[] {
   if (!isPlace(backups) || newest === undefined) return [];
   const tries = copies.filter(({ copyOf }) => copyOf === newest.name);
   if (!isDue(tries, now)) return [];
-  const name = `${newest.name}-copy${ordinalAfter(tries)}`;
+  const name = freeName(view, `${newest.name}-copy`, tries);
   const spec = { copyOf: newest.name, backups, deletionPolicy: 'Delete' };
   return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
 }
@@ -85,8 +85,16 @@ function isDue(tries: readonly SnapshotFacts[], now: string): boolean {
   return last.phase === 'failed' && tries.length < MOST_TRIES && restedMs >= BETWEEN_TRIES_MS;
 }
 
-function ordinalAfter(tries: readonly SnapshotFacts[]): string {
-  return tries.length === 0 ? '' : `-${tries.length + 1}`;
+/** The name of the next attempt. Skips names that other Snapshots have, such as those of an earlier cluster. */
+function freeName(
+  { observed }: ClusterView,
+  base: string,
+  tries: readonly SnapshotFacts[],
+): string {
+  for (let number = tries.length + 1; ; number++) {
+    const name = number === 1 ? base : `${base}-${number}`;
+    if (!observed.snapshots.some((one) => one.name === name)) return name;
+  }
 }
 
 function windowOf({ spec, uid }: ClusterContext): string {
@@ -126,7 +134,7 @@ function expired(
 }
 
 /** It has no owner: a backup outlives its cluster. */
-function snapshotOf(
+export function snapshotOf(
   { context, clusterId }: ClusterView,
   name: string,
   source: 'automated' | 'final',
@@ -139,7 +147,7 @@ function snapshotOf(
       name,
       namespace: context.namespace,
       labels: { [LABELS.managedBy]: OPERATOR_NAME, [LABELS.source]: source },
-      annotations: { [ANNOTATIONS.clusterId]: clusterId },
+      annotations: { [ANNOTATIONS.clusterId]: clusterId, [ANNOTATIONS.clusterUid]: context.uid },
     },
     spec,
   };
@@ -190,59 +198,4 @@ export function backupHealth(view: ClusterView, now: string): Health {
   }
   const message = 'the last automatic snapshot is complete';
   return { status: 'True', reason: 'Succeeding', message };
-}
-
-/** What is done about the last Snapshot, and whether the cluster has to live until it is there. */
-export interface FinalSnapshot {
-  /** null: they are as they should be. */
-  readonly finalizers: readonly string[] | null;
-  readonly actions: readonly Action[];
-  /** The cluster is deleted, and goes on for its last Snapshot. */
-  readonly holds: boolean;
-  /** Why it is not made; '' when it is. */
-  readonly trouble: string;
-}
-
-/** @param view null: the spec cannot be read */
-export function finalSnapshot(observed: Observed, view: ClusterView | null): FinalSnapshot {
-  const { finalizers = [], deletionTimestamp } = observed.object.metadata;
-  const isThere = finalizers.includes(FINALIZERS.finalSnapshot);
-  const spec = view?.context.spec;
-  // Without a place there can be none, and nobody is kept waiting for it: status.inactiveFields names the field.
-  const name = spec !== undefined && isPlace(spec.backups) ? spec.finalSnapshotName : '';
-  const settled = { finalizers: null, actions: [], holds: false, trouble: '' };
-  if (deletionTimestamp === undefined) {
-    if (view === null || isThere === (name !== '')) return settled;
-    return { ...settled, finalizers: withFinalizer(finalizers, !isThere) };
-  }
-  if (!isThere) return settled;
-  const going = { ...settled, finalizers: withFinalizer(finalizers, false) };
-  const hasData = view !== null && view.shards.every(({ record }) => record !== undefined);
-  if (name === '' || !hasData) return going;
-  const found = observed.snapshots.find((one) => one.name === name);
-  const refused = observed.obstacles.find(({ object }) => object === `Snapshot/${name}`);
-  const words = found?.message ?? refused?.message ?? '';
-  // Nothing can be made in a namespace that is deleted.
-  const isOver = found?.phase === 'available' || words.includes('is being terminated');
-  if (isOver && (found === undefined || isFinalOf(found, view))) return going;
-  const holding = { ...settled, holds: true };
-  if (found === undefined) {
-    const spec = { clusterName: view.context.name, deletionPolicy: 'Retain' };
-    const manifest = snapshotOf(view, name, 'final', spec);
-    return { ...holding, actions: [{ type: 'create', manifest }], trouble: words };
-  }
-  if (!isFinalOf(found, view)) {
-    return { ...holding, trouble: `there is a Snapshot ${name} already: name another one` };
-  }
-  const trouble = ['Failed', 'Retrying', 'Refused', 'NoPlace', 'ClusterNotReady'];
-  return { ...holding, trouble: trouble.includes(found.reason) ? `${name}: ${words}` : '' };
-}
-
-function isFinalOf({ source, clusterId }: SnapshotFacts, view: ClusterView): boolean {
-  return source === 'final' && clusterId === view.clusterId;
-}
-
-function withFinalizer(finalizers: readonly string[], wanted: boolean): readonly string[] {
-  const others = finalizers.filter((one) => one !== FINALIZERS.finalSnapshot);
-  return wanted ? [...others, FINALIZERS.finalSnapshot] : others;
 }

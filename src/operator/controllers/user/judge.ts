@@ -4,7 +4,8 @@
  */
 import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
-import type { ConditionIntent, USER_CONDITIONS } from '#operator/api/conditions.ts';
+import type { USER_CONDITIONS } from '#operator/api/access-conditions.ts';
+import type { ConditionIntent } from '#operator/api/conditions.ts';
 import type { User } from '#operator/api/kinds.ts';
 import { describeErrors } from '#operator/api/parse.ts';
 import type { Parsed } from '#operator/api/parse.ts';

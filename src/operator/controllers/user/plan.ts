@@ -1,7 +1,7 @@
 /** The status of a User, from the verdict on it. Pure. */
 import { andMore } from '#operator/api/and-more.ts';
 import { mergeConditions } from '#operator/api/conditions.ts';
-import type { USER_CONDITIONS } from '#operator/api/conditions.ts';
+import type { USER_CONDITIONS } from '#operator/api/access-conditions.ts';
 import type { UserStatus } from '#operator/api/user.ts';
 import type { EventInput } from '#operator/kube/recorder.ts';
 import type { UserIntent, UserVerdict } from './judge.ts';

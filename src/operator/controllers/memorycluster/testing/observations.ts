@@ -62,6 +62,7 @@ export function created(input: ClusterInput = {}): Observed {
       userId: 1000,
       goneNodeMs: 30 * 60_000,
       backups: null,
+      hasAdmissionPolicy: true,
     },
     object,
     cluster,

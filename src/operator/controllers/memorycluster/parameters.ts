@@ -1,0 +1,45 @@
+/** Validates `spec.parameters`. A typo in a value or a name never resets a parameter to its default. Pure. */
+import { optionName } from '#node/config/arguments.ts';
+import { checkParameters, effectiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
+import type { Observed } from './observed.ts';
+
+type Parameters = Readonly<Record<string, string>>;
+
+const NAMES: ReadonlySet<string> = new Set(PARAMETER_KEYS.map(optionName));
+
+export interface ParametersDecision {
+  /** The spec's parameters, with the applied value in place of each refused one. */
+  readonly parameters: Parameters;
+  /** One message for each refusal. */
+  readonly errors: readonly string[];
+}
+
+export function decideParameters(
+  { settings, previous }: Pick<Observed, 'settings' | 'previous'>,
+  wanted: Parameters,
+): ParametersDecision {
+  const applied = effectiveParameters(settings?.parameters ?? {});
+  const parameters = new Map(Object.entries(wanted));
+  const errors: string[] = [];
+  for (const [name, text] of Object.entries(wanted)) {
+    const [error] = NAMES.has(name) ? checkParameters({ [name]: text }) : [];
+    if (error === undefined) continue;
+    const isApplied = Object.hasOwn(applied, name);
+    if (isApplied) parameters.set(name, applied[name]);
+    else parameters.delete(name);
+    errors.push(`parameters: ${error}; it stays ${isApplied ? `'${applied[name]}'` : 'unset'}`);
+  }
+  // Unknown names are accepted and listed in status.inactiveFields, because manifests carry MemoryDB parameters that
+  // have no meaning here. A new unknown name that replaces an applied one is probably a misspelling of it.
+  const unknown = Object.keys(wanted).filter(
+    (name) => !NAMES.has(name) && previous?.inactiveFields.includes(`parameters.${name}`) !== true,
+  );
+  const dropped = Object.keys(applied).filter((name) => !Object.hasOwn(wanted, name));
+  if (unknown.length > 0 && dropped.length > 0) {
+    for (const name of unknown) parameters.delete(name);
+    for (const name of dropped) parameters.set(name, applied[name]);
+    const kept = dropped.map((name) => `${name} stays '${applied[name]}'`).join(', ');
+    errors.push(`parameters: ${unknown.join(', ')} is not a parameter, so ${kept}`);
+  }
+  return { parameters: Object.fromEntries(parameters), errors };
+}
