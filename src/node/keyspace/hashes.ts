@@ -32,6 +32,8 @@ const MOST_LOOKED_AT = 256;
 /** All fields of a hash with more than so many are looked at no more often than is a ms for each hundred. */
 const MANY_FIELDS = 10_000;
 const FIELDS_PER_MS = 100;
+/** Bytes of key names in the effects of one step that expires fields. */
+const MOST_KEY_BYTES_IN_STEP = 256 * 1024;
 
 export class Hashes {
   /** Where the reading methods stand: a field's name. */
@@ -343,12 +345,16 @@ export class Hashes {
       due.view(field.view, field.start, field.end);
       ends.push(due.length);
     });
-    records.setCursorOf(record, next);
+    // each effect repeats the key; the fields that are left over are found again at the same cursor
+    const most = Math.ceil(MOST_KEY_BYTES_IN_STEP / (key.length + 1));
+    const isCut = ends.length > most;
+    if (isCut) ends.length = most;
+    else records.setCursorOf(record, next);
     const { size } = hash;
     for (const [i, end] of ends.entries()) {
       this.delete(key, 0, key.length, due.bytes, i === 0 ? 0 : ends[i - 1], end);
     }
-    if (store.locate(key, 0, key.length) === 0 || next !== 0) return ends.length;
+    if (store.locate(key, 0, key.length) === 0 || next !== 0 || isCut) return ends.length;
     const left = store.record;
     records.setTimeOf(left, FIELD_TIME_AT, records.timeOf(left, NEXT_TIME_AT));
     // a large hash is not gone through all the time

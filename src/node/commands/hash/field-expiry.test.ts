@@ -150,3 +150,20 @@ test('as in Valkey, HSETEX has conditions on the key, and XX goes with GT or LT'
   expect(integers(call('HEXPIRE h 40 GT XX FIELDS 2 a b'))).toBe(':0 :0');
   expect(call('HEXPIRE h 40 GT LT FIELDS 1 a')).toMatch(/^-ERR /);
 });
+
+test('one expiry step logs a long key only a few times, and later steps expire the rest', () => {
+  const { host, call } = start();
+  const key = 'k'.repeat(100_000);
+  for (let i = 0; i < 50; i++) {
+    call(`HSET ${key} f${i} v`);
+    call(`HPEXPIRE ${key} 10 FIELDS 1 f${i}`);
+  }
+  const { keyspace } = host;
+  keyspace.nowMs += 100;
+  for (let steps = 0; keyspace.size > 0; steps++) {
+    expect(steps).toBeLessThan(50);
+    keyspace.effects.clear();
+    keyspace.expireSlice(1);
+    expect(keyspace.effects.length).toBeLessThan(400_000);
+  }
+});
