@@ -255,19 +255,43 @@ or (
     expression: `max by (${MEMBER}) (holdfast_snapshot_mismatches_total) > 0`,
     summary: `${MEMBER_NAME} has other data than its primary`,
     description:
-      'What it holds is not what the primary had at the same entry of the log: its memory or disk is at fault. Replace it before it may become primary: kubectl -n {{ $labels.namespace }} delete pvc,pod -l holdfast.dev/member={{ $labels.member }}',
+      'Its digest differed from the digest of the primary at the same log entry. It reloads the data from a snapshot of the primary by itself. If HoldfastApplyConflict is not firing, suspect faulty memory on its node.',
     runbook: {
       means:
-        'Members compare their data with every snapshot. This one has parted from the others, which must never happen: a machine with faulty memory does such things.',
+        'Members compare digests at every snapshot. A member whose digest differs fetches a snapshot that matches the primary, reloads it and replays the log. The cause is a skipped effect (`HoldfastApplyConflict`), faulty memory or a bug.',
       look: [
-        'Is it the only one? If the alert names all others, it is the primary that is wrong.',
-        '`kubectl get pod <member>-0 -o wide`: which node is it, and have others on it trouble?',
+        'Check that `holdfast_keyspace_repairs_total` of the member has increased, which means that it has reloaded.',
+        'If the alert names every replica of a shard, suspect the node of the primary.',
+        '`kubectl get pod <member>-0 -o wide` shows the node. Check whether other pods on it fail.',
       ],
       act: [
-        'All other members of the shard must run. Then delete claim and pod of this one; it is made anew from the primary.',
-        'If the primary is at fault, hand over first: delete only its pod. When another one leads, replace it.',
+        'If a node is faulty, drain it. Move the primary first with `kubectl holdfast failover`.',
+        'Restart the member to reset the counter and end the alert.',
       ],
-      leave: 'Never. A restart only hides it until the next snapshot.',
+      leave: 'Never. The member repairs its data, but the cause remains.',
+    },
+  },
+  {
+    name: 'HoldfastApplyConflict',
+    severity: 'warning',
+    for: '1m',
+    expression: `max by (${MEMBER}) (holdfast_apply_conflicts_total) > 0`,
+    summary: `${MEMBER_NAME} skipped a committed change that did not fit its key`,
+    description:
+      'A log entry has an effect that cannot be applied, such as a set member for a key that holds a list. Only that key is affected, and the members compare digests and converge. Find the key: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep "does not fit"',
+    runbook: {
+      means:
+        'The member skipped an effect instead of stopping, and asked the primary for a digest comparison. A correct primary never logs such an effect. Version d464de7 could, for a script without declared keys inside `MULTI`, or for `GEORADIUS` with a repeated `STORE`.',
+      look: [
+        'The log line `committed data does not fit the keyspace` has the key, the log index and the reason.',
+        'If a snapshot had the key twice, the second value is kept as `{<key>}:duplicate:1`, or `<key>:duplicate:1` if the name contains braces.',
+      ],
+      act: [
+        'Check the value of each logged key and correct it from your application or from a backup.',
+        'If every member runs the current version, report the log lines as a bug.',
+        'Restart the member after its next snapshot to reset the counter and end the alert.',
+      ],
+      leave: 'After you have checked the logged keys.',
     },
   },
   {

@@ -346,7 +346,7 @@ const disks: Row = {
       'Snapshots that differ',
       'none',
       { '{{member}}': each('snapshot_mismatches_total') },
-      'Above 0 this member had other data than its primary at the same entry: replace it (delete its claim and pod).',
+      'Above 0, the digest of this member differed from that of its primary. It reloads the data by itself; see the alert HoldfastMemberDiffers.',
     ),
     graph(
       'Age of the newest backup',

@@ -380,6 +380,16 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '5m': [], '8m': [`HoldfastMemberDiffers ${SHARD} member=shop-0001-002`], '17m': [] },
   },
   {
+    what: 'ApplyConflict: a conflict fires until the member restarts',
+    series: { 'apply_conflicts_total 002': '0x5 1x10 0x20' },
+    fires: { '5m': [], '8m': [`HoldfastApplyConflict ${SHARD} member=shop-0001-002`], '17m': [] },
+  },
+  {
+    what: 'ApplyConflict: a conflict during the replay before the first scrape fires too',
+    series: { 'apply_conflicts_total 002': '3x20' },
+    fires: { '3m': [`HoldfastApplyConflict ${SHARD} member=shop-0001-002`] },
+  },
+  {
     what: 'CertificateEnds: nobody renews it, until somebody does',
     stepMinutes: 15,
     series: {

@@ -39,6 +39,7 @@ export function healthy(namespace: string): Record<string, { labels: Labels; val
     add(`log_append_entries_total ${member}`, labels, 1000);
     add(`log_sync_duration_seconds_count ${member}`, labels, 1000);
     add(`snapshot_mismatches_total ${member}`, labels, 0);
+    add(`apply_conflicts_total ${member}`, labels, 0);
     add(`process_start_time_seconds ${member}`, labels, 100);
     add(
       `tls_not_after_timestamp_seconds ${member}`,

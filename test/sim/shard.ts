@@ -103,6 +103,14 @@ export class SimShard {
   readonly members: SimMember[] = [];
   /** Told of each member that stopped by itself. */
   onStopped: (place: SimMember) => void = () => {};
+  /** Called when a member skips committed data that does not fit. A correct primary never logs such data. */
+  onConflict: (place: SimMember, index: number, reason: string) => void = (
+    place,
+    index,
+    reason,
+  ) => {
+    throw new Error(`every entry fits the keyspace: {${place.name} at ${index}: ${reason}}`);
+  };
   /** Told of all that happens. */
   observer: Observer = NO_OBSERVER;
   readonly options: ShardOptions;
@@ -415,6 +423,7 @@ export class SimShard {
           snapshotPublished: (index, size) => this.#note(place, `snapshot of ${index}: ${size} B`),
           snapshotDiscarded: (index, why) => this.#note(place, `no snapshot of ${index}: ${why}`),
           snapshotDiffers: (index) => this.observer.differs(place, index),
+          conflict: (index, _key, reason) => this.onConflict(place, index, reason),
           snapshotInstalled: (index) => this.#note(place, `snapshot of ${index} installed`),
           memberTooOld: (id) => this.#note(place, `${this.nameOf(id)} is too old`),
           webRequestRefused: (address) => this.#note(place, `web request from ${address}`),

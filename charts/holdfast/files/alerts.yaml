@@ -112,8 +112,17 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.member }} in {{ $labels.namespace }} has other data than its primary"
-          description: "What it holds is not what the primary had at the same entry of the log: its memory or disk is at fault. Replace it before it may become primary: kubectl -n {{ $labels.namespace }} delete pvc,pod -l holdfast.dev/member={{ $labels.member }}"
+          description: Its digest differed from the digest of the primary at the same log entry. It reloads the data from a snapshot of the primary by itself. If HoldfastApplyConflict is not firing, suspect faulty memory on its node.
           runbook: docs/ALERTS.md#holdfastmemberdiffers
+      - alert: HoldfastApplyConflict
+        expr: max by (cluster, namespace, memorycluster, shard, member) (holdfast_apply_conflicts_total) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }} in {{ $labels.namespace }} skipped a committed change that did not fit its key"
+          description: 'A log entry has an effect that cannot be applied, such as a set member for a key that holds a list. Only that key is affected, and the members compare digests and converge. Find the key: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep "does not fit"'
+          runbook: docs/ALERTS.md#holdfastapplyconflict
       - alert: HoldfastCertificateEnds
         expr: min by (cluster, namespace, memorycluster, listener) (holdfast_tls_not_after_timestamp_seconds > 0) - time() < 7 * 86400
         for: 1h

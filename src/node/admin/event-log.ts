@@ -1,6 +1,18 @@
-/** What happens to a member, as log lines: an event and its fields, never user data. */
+/** What happens to a member, as log lines: an event and its fields, no user data but the key of a conflict. */
 import type { Logger } from 'pino';
+import { latin1 } from '#base/bytes.ts';
 import type { MemberEvents } from '#node/shard/events.ts';
+
+const MOST_KEY_BYTES = 256;
+
+/** The start of a key's name in printable ASCII, with other bytes as `\xNN`. */
+function printableKey(key: Uint8Array): string {
+  const name = latin1(key.subarray(0, MOST_KEY_BYTES));
+  return name.replace(
+    /[^ -[\]-~]/g,
+    (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  );
+}
 
 export function logMemberEvents(log: Logger): MemberEvents {
   return {
@@ -14,6 +26,11 @@ export function logMemberEvents(log: Logger): MemberEvents {
       log.info({ index, sizeBytes, tookMs: Math.round(tookMs) }, 'snapshot published'),
     snapshotDiscarded: (index, reason) => log.warn({ index, reason }, 'snapshot discarded'),
     snapshotDiffers: (index) => log.error({ index }, 'this keyspace differs from the primary’s'),
+    conflict: (index, key, reason) =>
+      log.error(
+        { index, key: key === null ? undefined : printableKey(key), reason },
+        'committed data does not fit the keyspace; comparing digests with the primary',
+      ),
     snapshotInstalled: (index) => log.info({ index }, 'snapshot installed'),
     memberTooOld: (memberId) =>
       log.error(

@@ -170,7 +170,15 @@ export const METRICS = {
   },
   snapshotMismatchesTotal: {
     type: 'counter',
-    help: 'Snapshots that were not what the primary had at the same entry; above 0 this member must be replaced.',
+    help: 'Snapshots whose digest differed from that of the primary at the same log entry.',
+  },
+  applyConflictsTotal: {
+    type: 'counter',
+    help: 'Committed effects that did not fit the keyspace and were skipped. The member logs their keys.',
+  },
+  keyspaceRepairsTotal: {
+    type: 'counter',
+    help: 'Times that this member reloaded its keyspace from a snapshot of the primary because the digests differed.',
   },
   raftTerm: { type: 'gauge', help: 'Term of the shard as this member knows it.' },
   raftCommitIndex: { type: 'gauge', help: 'Last index known to be committed.' },

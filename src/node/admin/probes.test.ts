@@ -32,6 +32,8 @@ const SAMPLE: MetricsSample = {
   snapshotTimestampSeconds: 0,
   snapshotDurationSeconds: 0,
   snapshotMismatchesTotal: 0,
+  applyConflictsTotal: 0,
+  keyspaceRepairsTotal: 0,
   netInputBytesTotal: 100,
   netOutputBytesTotal: 200,
   netStaticRead: 1,

@@ -83,6 +83,8 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     snapshotTimestampSeconds: member?.snapshots.lastMadeSeconds ?? 0,
     snapshotDurationSeconds: (member?.snapshots.lastTookMs ?? 0) / 1000,
     snapshotMismatchesTotal: member?.snapshots.mismatches ?? 0,
+    applyConflictsTotal: member?.convergence.conflicts ?? 0,
+    keyspaceRepairsTotal: member?.convergence.repairs ?? 0,
     raftTerm: raft?.term ?? 0,
     raftCommitIndex: raft?.commitIndex ?? 0,
     raftAppliedIndex: member?.applier.appliedIndex ?? 0,

@@ -13,7 +13,7 @@
 import { invariant } from '#base/invariant.ts';
 import { Digest } from './digest.ts';
 import { DigestPass } from './digest-pass.ts';
-import { countOf, letTablesGo, takeIn } from './dropping.ts';
+import { countOf, dropStrays, letTablesGo, takeIn } from './dropping.ts';
 import type { EffectApplier } from './effect-applier.ts';
 import { SlotIndex } from './slot-index.ts';
 import type { Store } from './store.ts';
@@ -76,6 +76,7 @@ export class Aside {
     const store = this.#store;
     const { beside } = store;
     if (beside !== null) {
+      dropStrays(store, beside, first, last);
       takeIn(store, beside, first, last, committed);
       this.#gone(first, last);
     }

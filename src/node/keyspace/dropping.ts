@@ -119,6 +119,22 @@ export function dropGivenAway(store: Store, first: number, last: number): number
   return count;
 }
 
+/**
+ * Empties the slots whose keys are about to arrive from another shard. Version d464de7 could write keys into slots that
+ * the shard did not own, and no client could read them.
+ */
+export function dropStrays(store: Store, arriving: SlotIndex, first: number, last: number): void {
+  const indexes = [store.index, ...store.undo.parts.flatMap(({ index }) => index ?? [])];
+  for (let slot = first; slot <= last; slot++) {
+    if (arriving.counts[slot] === 0 || indexes.every(({ counts }) => counts[slot] === 0)) continue;
+    dropGivenAway(store, slot, slot);
+    store.conflicts.report(
+      null,
+      `keys written to slot ${slot} by a shard that did not own it are deleted`,
+    );
+  }
+}
+
 /** Puts these tables of an index, which have keys, aside; they take so many bytes. */
 function takeOutTables(
   store: Store,

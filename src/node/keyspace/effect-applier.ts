@@ -1,11 +1,16 @@
 /**
  * Applies encoded changes: effects as another member (or an earlier life) recorded them, and rows of the undo log.
  * One is kept, so that applying makes no object per effect.
+ *
+ * Invariant: applying effects never throws for their content. One that does not fit is a conflict (conflicts.ts).
  */
-import { ByteReader } from '#base/bytes.ts';
+import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
+import { LebReader } from '#base/leb.ts';
+import { TABLE_COUNT } from './databases.ts';
 import { applyDrop, flushAll, undrop, unflush } from './dropping.ts';
-import { EFFECT, isEffect } from './effects.ts';
+import { EffectCheck } from './effect-check.ts';
+import { EFFECT, type EffectOp, skipOperands } from './effects.ts';
 import { EffectsAhead } from './effects-ahead.ts';
 import type { Hashes } from './hashes.ts';
 import { isLibraryOp } from './libraries.ts';
@@ -29,15 +34,22 @@ export interface Changers extends Readonly<Record<TypeName, object>> {
   readonly stream: StreamChangers;
 }
 
+type KeyEffect = Exclude<EffectOp, typeof EFFECT.flushAll | typeof EFFECT.dropSlot>;
 type ListEffect = (typeof EFFECT)[Extract<keyof typeof EFFECT, `list${string}`>];
 
 const NOTHING = new Uint8Array(0);
+const EFFECT_NAMES = new Map<number, string>(
+  Object.entries(EFFECT).map(([name, op]) => [op, name]),
+);
+const UNDO_FITS = 'a row of the undo log fits its key';
+const MALFORMED = 'an effect is malformed; it and the rest of its entry are skipped';
 
 export class EffectApplier {
   readonly #store: Store;
   readonly #changers: Changers;
   readonly #streams: StreamApplier;
   readonly #ahead: EffectsAhead;
+  readonly #check: EffectCheck;
   #reader = new ByteReader(NOTHING);
   #bytes: Uint8Array = NOTHING;
   #keyStart = 0;
@@ -51,18 +63,54 @@ export class EffectApplier {
     this.#changers = changers;
     this.#streams = new StreamApplier(store, changers.stream);
     this.#ahead = new EffectsAhead(store);
+    this.#check = new EffectCheck(store);
   }
 
-  /** Applies every effect in bytes[start, end). Stops the process on what no primary can have written. */
+  /** Applies every effect in bytes[start, end). */
   apply(bytes: Uint8Array, start: number, end: number): void {
     this.#open(bytes, start, end);
-    let readTo = start;
-    while (this.#reader.left > 0) {
-      const { at } = this.#reader;
-      if (at >= readTo) readTo = this.#ahead.read(bytes, at, end);
-      this.#applyOne(this.#reader.uint8());
+    const reader = this.#reader;
+    let completeTo = start;
+    try {
+      while (reader.left > 0) {
+        if (reader.at >= completeTo) completeTo = this.#ahead.read(bytes, reader.at, end);
+        if (reader.at >= completeTo) throw new TruncatedError(MALFORMED);
+        this.#applyChecked(reader.uint8() as EffectOp);
+      }
+    } catch (error) {
+      // operands are read before the key changes
+      if (!(error instanceof TruncatedError)) throw error;
+      this.#store.conflicts.report(null, MALFORMED);
+    } finally {
+      this.#store.ahead.forget();
     }
-    this.#store.ahead.forget();
+  }
+
+  #applyChecked(op: EffectOp): void {
+    const store = this.#store;
+    if (op === EFFECT.flushAll) {
+      flushAll(store);
+      return;
+    }
+    if (op === EFFECT.dropSlot) {
+      const table = this.#reader.leb128();
+      if (table < TABLE_COUNT) applyDrop(store, table);
+      else store.conflicts.report(null, `dropSlot is skipped: there is no slot ${table}`);
+      return;
+    }
+    this.#readKey();
+    const keyStart = this.#keyStart;
+    const keyEnd = this.#keyEnd;
+    const conflict = this.#check.conflictOf(op, this.#reader, keyStart, keyEnd);
+    if (conflict === null && this.#applyToKey(op)) return;
+    const operands = new LebReader();
+    operands.bytes = this.#bytes;
+    operands.at = keyEnd;
+    skipOperands(operands, op);
+    this.#reader.at = operands.at;
+    const reason = conflict ?? 'the value does not have the expected elements';
+    const key = this.#bytes.subarray(keyStart, keyEnd);
+    store.conflicts.report(key, `${EFFECT_NAMES.get(op)} does not fit: ${reason}`);
   }
 
   /** Applies a row of the undo log. */
@@ -89,10 +137,11 @@ export class EffectApplier {
       case UNDO.streamPut:
       case UNDO.streamUndeliver:
         this.#readKey();
-        this.#streams.apply(op, this.#reader, this.#keyStart, this.#keyEnd);
+        invariant(this.#streams.apply(op, this.#reader, this.#keyStart, this.#keyEnd), UNDO_FITS);
         break;
       default:
-        this.#applyOne(op);
+        this.#readKey();
+        invariant(this.#applyToKey(op as KeyEffect), UNDO_FITS);
     }
     if (store.record === 0) return;
     store.beforeChange();
@@ -105,74 +154,57 @@ export class EffectApplier {
     this.#bytes = bytes;
   }
 
-  #applyOne(op: number): void {
+  /** Applies an effect to the key that was read. Returns false if the value lacks what the effect expects. */
+  #applyToKey(op: KeyEffect): boolean {
     const store = this.#store;
-    if (!isEffect(op)) invariant(false, `effect ${op} is known`);
-    if (op === EFFECT.flushAll) {
-      flushAll(store);
-      return;
-    }
-    if (op === EFFECT.dropSlot) {
-      applyDrop(store, this.#reader.leb128());
-      return;
-    }
-    this.#readKey();
-    if (isStreamOp(op)) {
-      this.#streams.apply(op, this.#reader, this.#keyStart, this.#keyEnd);
-      return;
-    }
+    if (isStreamOp(op)) return this.#streams.apply(op, this.#reader, this.#keyStart, this.#keyEnd);
     if (isLibraryOp(op)) {
-      store.libraries.apply(op, this.#reader, this.#bytes, this.#keyStart, this.#keyEnd);
-      return;
+      return store.libraries.apply(op, this.#reader, this.#bytes, this.#keyStart, this.#keyEnd);
     }
     switch (op) {
       case EFFECT.set:
         this.#set();
-        return;
+        return true;
       case EFFECT.delete:
       case EFFECT.expired:
         this.#locate();
         store.removeLocated();
-        return;
+        return true;
       case EFFECT.setExpiry:
         this.#locate();
         store.beforeChange();
         store.setExpiry(this.#reader.float64());
         store.changedKey();
-        return;
+        return true;
       case EFFECT.overwrite:
         this.#overwrite();
-        return;
+        return true;
       case EFFECT.rename:
       case EFFECT.copy:
         this.#toNewKey(op);
-        return;
+        return true;
       case EFFECT.hashSet:
       case EFFECT.hashDelete:
-        this.#changeHash(op);
-        return;
+        return this.#changeHash(op);
       case EFFECT.hashSetUntil:
       case EFFECT.hashExpire:
         this.#changeFieldTime(op);
-        return;
+        return true;
       case EFFECT.setAdd:
       case EFFECT.setRemove:
-        this.#changeSet(op);
-        return;
+        return this.#changeSet(op);
       case EFFECT.sortedSetAdd:
       case EFFECT.sortedSetRemove:
-        this.#changeSortedSet(op);
-        return;
+        return this.#changeSortedSet(op);
       case EFFECT.listPush:
       case EFFECT.listPop:
       case EFFECT.listInsert:
       case EFFECT.listReplace:
       case EFFECT.listRemoveRange:
       case EFFECT.listRemoveEqual:
-        this.#changeList(op);
-        return;
+        return this.#changeList(op);
       default:
-        unreachable(op);
+        return unreachable(op);
     }
   }
 
@@ -262,7 +294,7 @@ export class EffectApplier {
     );
   }
 
-  #changeHash(op: typeof EFFECT.hashSet | typeof EFFECT.hashDelete): void {
+  #changeHash(op: typeof EFFECT.hashSet | typeof EFFECT.hashDelete): boolean {
     this.#readBytes();
     const bytes = this.#bytes;
     const keyStart = this.#keyStart;
@@ -270,29 +302,24 @@ export class EffectApplier {
     const start = this.#start;
     const end = this.#end;
     const { hash: hashes } = this.#changers;
-    if (op === EFFECT.hashDelete) {
-      const removed = hashes.delete(bytes, keyStart, keyEnd, bytes, start, end);
-      invariant(removed, 'a deleted field was there');
-      return;
-    }
+    if (op === EFFECT.hashDelete) return hashes.delete(bytes, keyStart, keyEnd, bytes, start, end);
     this.#readBytes();
     hashes.set(bytes, keyStart, keyEnd, bytes, start, end, bytes, this.#start, this.#end);
+    return true;
   }
 
-  #changeSet(op: typeof EFFECT.setAdd | typeof EFFECT.setRemove): void {
+  #changeSet(op: typeof EFFECT.setAdd | typeof EFFECT.setRemove): boolean {
     this.#readBytes();
     const bytes = this.#bytes;
     const { set: sets } = this.#changers;
     const keyStart = this.#keyStart;
     const keyEnd = this.#keyEnd;
-    const changed =
-      op === EFFECT.setAdd
-        ? sets.add(bytes, keyStart, keyEnd, bytes, this.#start, this.#end)
-        : sets.remove(bytes, keyStart, keyEnd, bytes, this.#start, this.#end);
-    invariant(changed, 'a set that has an effect is changed by it');
+    return op === EFFECT.setAdd
+      ? sets.add(bytes, keyStart, keyEnd, bytes, this.#start, this.#end)
+      : sets.remove(bytes, keyStart, keyEnd, bytes, this.#start, this.#end);
   }
 
-  #changeSortedSet(op: typeof EFFECT.sortedSetAdd | typeof EFFECT.sortedSetRemove): void {
+  #changeSortedSet(op: typeof EFFECT.sortedSetAdd | typeof EFFECT.sortedSetRemove): boolean {
     const bytes = this.#bytes;
     const { zset: sortedSets } = this.#changers;
     const keyStart = this.#keyStart;
@@ -301,14 +328,13 @@ export class EffectApplier {
       const score = this.#reader.float64();
       this.#readBytes();
       sortedSets.add(bytes, keyStart, keyEnd, score, bytes, this.#start, this.#end);
-      return;
+      return true;
     }
     this.#readBytes();
-    const removed = sortedSets.remove(bytes, keyStart, keyEnd, bytes, this.#start, this.#end);
-    invariant(removed, 'a removed member was there');
+    return sortedSets.remove(bytes, keyStart, keyEnd, bytes, this.#start, this.#end);
   }
 
-  #changeList(op: ListEffect): void {
+  #changeList(op: ListEffect): boolean {
     const { list: lists } = this.#changers;
     const bytes = this.#bytes;
     const keyStart = this.#keyStart;
@@ -318,40 +344,39 @@ export class EffectApplier {
         const atHead = this.#reader.uint8() === 1;
         this.#readBytes();
         lists.push(bytes, keyStart, keyEnd, atHead, bytes, this.#start, this.#end);
-        return;
+        return true;
       }
       case EFFECT.listPop:
         this.#locate();
         lists.pop(bytes, keyStart, keyEnd, this.#reader.uint8() === 1);
-        return;
+        return true;
       case EFFECT.listInsert: {
         const index = this.#reader.leb128();
         this.#readBytes();
         lists.insert(bytes, keyStart, keyEnd, index, bytes, this.#start, this.#end);
-        return;
+        return true;
       }
       case EFFECT.listReplace: {
         this.#locate();
         const index = this.#reader.leb128();
         this.#readBytes();
         lists.replace(bytes, keyStart, keyEnd, index, bytes, this.#start, this.#end);
-        return;
+        return true;
       }
       case EFFECT.listRemoveRange: {
         this.#locate();
         const from = this.#reader.leb128();
         lists.removeRange(bytes, keyStart, keyEnd, from, this.#reader.leb128());
-        return;
+        return true;
       }
       case EFFECT.listRemoveEqual:
-        this.#removeEqual();
-        return;
+        return this.#removeEqual();
       default:
-        unreachable(op);
+        return unreachable(op);
     }
   }
 
-  #removeEqual(): void {
+  #removeEqual(): boolean {
     this.#locate();
     const count = this.#reader.leb128();
     const fromTail = this.#reader.uint8() === 1;
@@ -367,7 +392,7 @@ export class EffectApplier {
       count,
       fromTail,
     );
-    invariant(removed === count, 'removed elements were there');
+    return removed === count;
   }
 
   /** A deleted key is there again, in the place of what has its name now. */
@@ -388,7 +413,7 @@ export class EffectApplier {
     this.#end = this.#reader.at;
   }
 
-  /** Goes to the key that was read; it is there, or primary and replica have parted. */
+  /** Goes to the key that was read, which exists: effects are checked first, and undo rows are this member's own. */
   #locate(): void {
     const record = this.#store.locate(this.#bytes, this.#keyStart, this.#keyEnd);
     invariant(record !== 0, 'the key of an effect is there');

@@ -3,7 +3,7 @@
  * to effect, but reads no more of each than its key.
  */
 import { LebReader } from '#base/leb.ts';
-import { EFFECT, skipOperands } from './effects.ts';
+import { EFFECT, isEffect, skipOperands } from './effects.ts';
 import { MOST_KEYS_AHEAD } from './look-ahead.ts';
 import type { Store } from './store.ts';
 
@@ -15,25 +15,33 @@ export class EffectsAhead {
     this.#store = store;
   }
 
-  /** Reads what the next effects in bytes[at, end) will; returns up to where it looked. */
+  /**
+   * Prefetches the keys of the next effects in bytes[at, end) and returns where those effects end. It stops before an
+   * effect that is unknown or truncated, so all effects up to the returned position are complete.
+   */
   read(bytes: Uint8Array, at: number, end: number): number {
     const { ahead, index } = this.#store;
     const reader = this.#reader;
     reader.bytes = bytes;
     reader.at = at;
     ahead.begin(bytes);
+    let completeTo = at;
     for (let left = MOST_KEYS_AHEAD; left > 0 && reader.at < end; left--) {
       const op = bytes[reader.at++];
-      if (op === EFFECT.flushAll) continue;
-      const length = reader.read();
-      if (op === EFFECT.dropSlot) continue;
+      if (!isEffect(op)) break;
+      const length = op === EFFECT.flushAll ? 0 : reader.read();
+      const hasKey = op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
       const start = reader.at;
-      reader.at += length;
-      if (reader.at > end) break;
-      ahead.add(index, start, reader.at);
-      skipOperands(reader, op);
+      if (hasKey) {
+        reader.at += length;
+        skipOperands(reader, op);
+      }
+      // NaN too
+      if (!(reader.at <= end)) break;
+      if (hasKey) ahead.add(index, start, start + length);
+      completeTo = reader.at;
     }
     ahead.read();
-    return reader.at;
+    return completeTo;
   }
 }

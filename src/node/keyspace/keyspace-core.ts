@@ -8,6 +8,7 @@ import type { AdmittedKeys } from './admitted-keys.ts';
 import { Aside } from './aside.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { Compaction } from './compaction.ts';
+import type { Conflicts } from './conflicts.ts';
 import { PLACES_TABLE } from './databases.ts';
 import { DigestPass } from './digest-pass.ts';
 import { countOf, dropGivenAway } from './dropping.ts';
@@ -244,7 +245,12 @@ export class KeyspaceCore {
     this.store.libraries.committed(index);
   }
 
-  /** Applies bytes[start, end) of another member's (or an earlier life's) effects. */
+  /** Where {@link apply} and {@link load} report data that does not fit. */
+  get conflicts(): Conflicts {
+    return this.store.conflicts;
+  }
+
+  /** Applies the committed effects in bytes[start, end). An effect that does not fit is skipped and reported. */
   apply(bytes: Uint8Array, start: number, end: number): void {
     invariant(!this.recording, 'effects are applied where none are recorded');
     this.store.accessTimes.kept = false;

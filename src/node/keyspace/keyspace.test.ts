@@ -148,11 +148,11 @@ test('a walk over the keys gives each that stays once, and none past its time', 
   expect(new Set(kept).size).toBe(2700);
 });
 
-test('effects that no primary can have written stop the process', () => {
+test('a conflict is a bug where no member listens for it', () => {
   const replica = new Driver('replica');
-  expect(() => replica.keyspace.apply(Uint8Array.of(99, 1, 0x61), 0, 3)).toThrow('known');
-  expect(() => replica.keyspace.apply(Uint8Array.of(2, 1, 0x61), 0, 3)).toThrow('there');
-  expect(() => replica.keyspace.apply(Uint8Array.of(1, 9, 0x61), 0, 3)).toThrow('wanted');
+  expect(() => replica.keyspace.apply(Uint8Array.of(99, 1, 0x61), 0, 3)).toThrow('malformed');
+  expect(() => replica.keyspace.apply(Uint8Array.of(2, 1, 0x61), 0, 3)).toThrow('does not exist');
+  expect(() => replica.keyspace.apply(Uint8Array.of(1, 9, 0x61), 0, 3)).toThrow('malformed');
 });
 
 test('expecting keys, there or not, of any type and number, is no access and changes nothing', () => {

@@ -125,15 +125,17 @@ export class Libraries {
     }
   }
 
-  /** Applies the effect `op`, whose key is bytes[start, end). */
-  apply(op: LibraryOp, reader: ByteReader, bytes: Uint8Array, start: number, end: number): void {
+  /** Applies the effect `op`, whose key is bytes[start, end). Returns false if a deleted library does not exist. */
+  apply(op: LibraryOp, reader: ByteReader, bytes: Uint8Array, start: number, end: number): boolean {
     const name = latin1(bytes, start, end);
     if (op === EFFECT.libraryDelete) {
+      if (!this.#all.has(name)) return false;
       this.delete(name);
-      return;
+      return true;
     }
     const from = reader.skipShortBlock();
     this.put({ name, source: bytes.slice(from, reader.at) });
+    return true;
   }
 
   /** They are those of a snapshot. */

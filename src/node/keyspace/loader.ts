@@ -2,17 +2,20 @@
  * Fills an empty keyspace with whole records, as a snapshot has them: no effect is recorded, nothing becomes a hazard
  * or can be undone, and no clock is asked.
  *
- * When something was there already, the caller gives the whole keyspace up (`KeyspaceCore.clear`).
+ * When something was there already, the caller gives the whole keyspace up (`KeyspaceCore.clear`). The exception is a
+ * member that finds a key twice, which version d464de7 could write: it keeps the second value under another name.
  *
  * Invariant: while a keyspace is loaded nothing else is done with it but that, so records stay where they are. No
  * given bytes lie in the keyspace.
  */
-import type { ByteRange } from '#base/byte-range.ts';
-import { copyBytes } from '#base/copy.ts';
+import { ByteRange } from '#base/byte-range.ts';
+import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { copyBytes, viewOf } from '#base/copy.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { invariant } from '#base/invariant.ts';
 import { listpackEntryBytes } from '#node/data/listpack-bytes.ts';
 import { readPart } from '#node/data/stream-parts.ts';
+import { ownNameStart } from './databases.ts';
 import {
   FIELD_PREFIX_BYTES,
   FIELD_TIME_AT,
@@ -44,9 +47,10 @@ export class Loader implements PartTaker {
   }
 
   beginString(head: RecordHead, key: ByteRange, length: number): number {
-    const { bytes, start, end } = key;
+    const name = this.#freeName(key);
+    if (name === null) return 0;
+    const { bytes, start, end } = name;
     const store = this.#store;
-    if (store.locate(bytes, start, end) !== 0) return 0;
     return this.#insert(
       store.makeRecord(bytes, start, end, TYPE_STRING, head.encoding, length, 0),
       head,
@@ -63,11 +67,12 @@ export class Loader implements PartTaker {
 
   /** It must get an element before the loading is over. */
   begin(head: RecordHead, key: ByteRange): number {
-    const { bytes, start, end } = key;
+    const name = this.#freeName(key);
+    if (name === null) return 0;
+    const { bytes, start, end } = name;
     const { type, encoding } = head;
     const store = this.#store;
     invariant(type !== TYPE_STRING, 'a string is no collection');
-    if (store.locate(bytes, start, end) !== 0) return 0;
     this.#root = store.values.create(type);
     this.#record = this.#insert(
       store.makeCollectionRecord(bytes, start, end, type, encoding, this.#root),
@@ -159,6 +164,27 @@ export class Loader implements PartTaker {
     // what is added to one list moves nothing of another
     for (let more = list.seek(0); more; more = list.next()) this.addElement(list.element);
     store.discards.releaseCollection(TYPE_LIST, root);
+  }
+
+  /** Locates the name under which the key is loaded and returns it; null if a duplicate is not tolerated. */
+  #freeName(key: ByteRange): ByteRange | null {
+    const { bytes, start, end } = key;
+    const store = this.#store;
+    if (store.locate(bytes, start, end) === 0) return key;
+    if (store.conflicts.listener === null) return null;
+    const ownStart = ownNameStart(bytes, start, end);
+    const own = latin1(bytes, ownStart, end);
+    // in the same slot as the key
+    const stem = latin1(bytes, start, ownStart) + (/[{}]/.test(own) ? own : `{${own}}`);
+    for (let number = 1; ; number++) {
+      const name = fromLatin1(`${stem}:duplicate:${number}`);
+      if (store.locate(name, 0, name.length) !== 0) continue;
+      const reason = `the snapshot has the key twice; one value is kept with the suffix :duplicate:${number}`;
+      store.conflicts.report(bytes.subarray(start, end), reason);
+      const range = new ByteRange();
+      range.set(name, viewOf(name), 0, name.length);
+      return range;
+    }
   }
 
   /** Puts a record into the index under the key located last, which is not there; the record. */

@@ -17,6 +17,7 @@ import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { Table } from '#node/data/table.ts';
 import { AccessTimes } from './access-times.ts';
 import { AdmittedKeys } from './admitted-keys.ts';
+import { Conflicts } from './conflicts.ts';
 import { Digest } from './digest.ts';
 import { Discards } from './discards.ts';
 import { letGoFirst } from './dropping.ts';
@@ -66,6 +67,7 @@ export class Store {
   readonly limits = defaultLimits();
   readonly hazards = new Hazards();
   readonly admitted = new AdmittedKeys();
+  readonly conflicts = new Conflicts();
   watches: Watches;
   readonly events = new KeyEvents();
   /** The large values that the running walk is handing out. */

@@ -1,7 +1,7 @@
 /** Applies the effects of streams, and the rows of the undo log that are about them (effect-applier.ts). */
 import { ByteReader } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { invariant, unreachable } from '#base/invariant.ts';
+import { unreachable } from '#base/invariant.ts';
 import { StreamId } from '#node/data/stream-id.ts';
 import { EFFECT } from './effects.ts';
 import type { Store } from './store.ts';
@@ -47,8 +47,11 @@ export class StreamApplier {
     this.#groups = groups;
   }
 
-  /** Applies an effect to the key bytes[keyStart, keyEnd), after which the reader stands. */
-  apply(op: StreamOp, reader: ByteReader, keyStart: number, keyEnd: number): void {
+  /**
+   * Applies an effect to the key bytes[keyStart, keyEnd), which the reader has just passed. Returns false, and changes
+   * nothing, if the stream lacks the entry, group or consumer that the effect names.
+   */
+  apply(op: StreamOp, reader: ByteReader, keyStart: number, keyEnd: number): boolean {
     this.#reader = reader;
     const { bytes } = reader;
     const streams = this.#streams;
@@ -58,37 +61,34 @@ export class StreamApplier {
         this.#readId(id);
         this.#readBytes();
         streams.add(bytes, keyStart, keyEnd, id, bytes, this.#start, this.#end);
-        return;
+        return true;
       case EFFECT.streamTrim:
         streams.removeFirst(bytes, keyStart, keyEnd, reader.leb128());
-        return;
-      case EFFECT.streamDelete: {
+        return true;
+      case EFFECT.streamDelete:
         this.#readId(id);
-        const deleted = streams.delete(bytes, keyStart, keyEnd, id);
-        invariant(deleted, 'a deleted entry was there');
-        return;
-      }
+        return streams.delete(bytes, keyStart, keyEnd, id);
       case EFFECT.streamSetIds: {
         this.#readId(id);
         const entriesAdded = reader.float64();
         this.#readId(this.#otherId);
         streams.setIds(bytes, keyStart, keyEnd, id, entriesAdded, this.#otherId);
-        return;
+        return true;
       }
       case UNDO.streamUnadd:
         this.#readId(id);
         streams.unadd(bytes, keyStart, keyEnd, id);
-        return;
+        return true;
       case UNDO.streamPut:
         this.#readId(id);
         this.#readBytes();
         streams.putBack(bytes, keyStart, keyEnd, id, bytes, this.#start, this.#end);
-        return;
+        return true;
       case EFFECT.streamGroup:
         this.#setGroup(keyStart, keyEnd);
-        return;
+        return true;
       default:
-        this.#applyToGroup(op, keyStart, keyEnd);
+        return this.#applyToGroup(op, keyStart, keyEnd);
     }
   }
 
@@ -117,67 +117,63 @@ export class StreamApplier {
     >,
     keyStart: number,
     keyEnd: number,
-  ): void {
+  ): boolean {
     const reader = this.#reader;
     const { bytes } = reader;
     const groups = this.#groups;
     const id = this.#id;
     const record = this.#store.locate(bytes, keyStart, keyEnd);
-    invariant(record !== 0, 'the stream of an effect is there');
+    if (record === 0) return false;
     this.#streams.open(record);
     this.#readBytes();
-    invariant(groups.find(bytes, this.#start, this.#end), 'the group of an effect is there');
+    if (!groups.find(bytes, this.#start, this.#end)) return false;
     switch (op) {
       case EFFECT.streamGroupDelete:
         groups.destroy(bytes, keyStart, keyEnd);
-        return;
+        return true;
       case EFFECT.streamConsumer: {
         this.#readBytes();
         const { nowMs } = this.#store;
         groups.createConsumer(bytes, keyStart, keyEnd, bytes, this.#start, this.#end, nowMs);
-        return;
+        return true;
       }
       case EFFECT.streamConsumerDelete:
-        this.#readConsumer();
+        if (!this.#readConsumer()) return false;
         groups.deleteConsumer(bytes, keyStart, keyEnd);
-        return;
+        return true;
       case EFFECT.streamDeliver: {
-        this.#readConsumer();
+        if (!this.#readConsumer()) return false;
         const atMs = reader.float64();
         const entriesRead = reader.float64();
         const count = reader.leb128();
         const acknowledged = reader.uint8() === 1;
         groups.deliverNext(bytes, keyStart, keyEnd, count, acknowledged, atMs, entriesRead);
-        return;
+        return true;
       }
       case EFFECT.streamGive: {
-        this.#readConsumer();
+        if (!this.#readConsumer()) return false;
         this.#readId(id);
         const atMs = reader.float64();
         groups.give(bytes, keyStart, keyEnd, id, atMs, reader.leb128());
-        return;
+        return true;
       }
-      case EFFECT.streamAcknowledge: {
+      case EFFECT.streamAcknowledge:
         this.#readId(id);
-        const acknowledged = groups.acknowledge(bytes, keyStart, keyEnd, id);
-        invariant(acknowledged, 'an acknowledged entry was pending');
-        return;
-      }
+        return groups.acknowledge(bytes, keyStart, keyEnd, id);
       case UNDO.streamUndeliver: {
         this.#readId(id);
         const entriesRead = reader.float64();
         groups.undeliver(bytes, keyStart, keyEnd, id, entriesRead, reader.leb128());
-        return;
+        return true;
       }
       default:
-        unreachable(op);
+        return unreachable(op);
     }
   }
 
-  #readConsumer(): void {
+  #readConsumer(): boolean {
     this.#readBytes();
-    const isThere = this.#groups.findConsumer(this.#reader.bytes, this.#start, this.#end);
-    invariant(isThere, 'the consumer of an effect is there');
+    return this.#groups.findConsumer(this.#reader.bytes, this.#start, this.#end);
   }
 
   #readId(id: StreamId): void {

@@ -305,9 +305,9 @@ export class Runner implements CommandContext {
       if (!(error instanceof KeyNotAdmittedError)) throw error;
       reply.truncate(from);
       reply.error(ERRORS.keyNotAdmitted(entry.fullName));
-    }
-    keyspace.admitted.end();
-    if (isRenamed) {
+    } finally {
+      // a script survives a stack overflow inside a command that it calls
+      keyspace.admitted.end();
       this.args = given;
       this.#given = null;
     }

@@ -10,6 +10,7 @@ import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
+import type { Convergence } from './convergence.ts';
 import type { EntryApplier } from './entry-applier.ts';
 import type { MemberIdentity } from './identity.ts';
 import type { MemberPorts } from './options.ts';
@@ -72,6 +73,7 @@ export interface CheckpointParts {
   readonly ports: MemberPorts;
   readonly ownership: Ownership;
   readonly readership: Readership;
+  readonly convergence: Convergence;
 }
 
 export class Checkpoints {
@@ -94,7 +96,8 @@ export class Checkpoints {
     const spaceIsShort = (): boolean => owner.spaceIsShort;
     const holdsTwo = (): boolean => this.#holdsTwo;
     const logIsShort = (): boolean => this.#logIsShort;
-    const ends = { settledIndex, spaceIsShort, holdsTwo, logIsShort };
+    const keyspaceDiffers = (): boolean => parts.convergence.differs;
+    const ends = { settledIndex, spaceIsShort, holdsTwo, logIsShort, keyspaceDiffers };
     this.snapshots = new Snapshots(
       { clusterId, shard, keyspace, clock, files, peers, readership, ...ends },
       this.#events(),
@@ -152,6 +155,7 @@ export class Checkpoints {
       discarded: (index, reason) => events.snapshotDiscarded(index, reason),
       damaged: () => this.#fallBack(),
       differs: (index) => events.snapshotDiffers(index),
+      compared: (index, isEqual) => this.#parts.convergence.compared(index, isEqual),
     };
   }
 

@@ -249,9 +249,7 @@ export class EntryApplier {
       verdict = 'foreign';
     }
     if (entry.kind === KIND_EFFECTS) {
-      const { shardTimeMs, flags } = decodeEffectsHeader(entry.payload);
-      if (shardTimeMs > this.shardTimeMs) this.shardTimeMs = shardTimeMs;
-      if (verdict === 'foreign') this.#applyEffects(entry.payload, flags);
+      this.#applyEffectsEntry(entry.payload, verdict === 'foreign');
     } else {
       this.#parts = null; // a unit whose leader fell before its last part: never happened
       this.#applyOther(entry);
@@ -263,6 +261,16 @@ export class EntryApplier {
     if (verdict === 'executed') this.#batches.advance(entry.index);
     this.#events.applied(entry.index, entry.term);
     return true;
+  }
+
+  #applyEffectsEntry(payload: Uint8Array, isForeign: boolean): void {
+    if (payload.length < EFFECTS_HEADER_BYTES) {
+      this.#keyspace?.conflicts.report(null, 'the entry is skipped: it has no header');
+      return;
+    }
+    const { shardTimeMs, flags } = decodeEffectsHeader(payload);
+    if (shardTimeMs > this.shardTimeMs) this.shardTimeMs = shardTimeMs;
+    if (isForeign) this.#applyEffects(payload, flags);
   }
 
   #applyOther({ index, kind, payload }: Entry): void {
@@ -301,7 +309,13 @@ export class EntryApplier {
       return;
     }
     if ((flags & FIRST_PART) !== 0) this.#parts = new ByteWriter(payload.length * 2);
-    invariant(this.#parts !== null, 'a part of a unit follows its first part');
+    if (this.#parts === null) {
+      keyspace.conflicts.report(
+        null,
+        'the entry is skipped: the first part of its unit is missing',
+      );
+      return;
+    }
     this.#parts.raw(payload, EFFECTS_HEADER_BYTES, payload.length);
     if ((flags & LAST_PART) === 0) return;
     keyspace.apply(this.#parts.bytes, 0, this.#parts.length);

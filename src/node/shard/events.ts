@@ -1,4 +1,4 @@
-/** What a member tells the people who watch it; the shell writes these as log events. No user data. */
+/** What a member tells the people who watch it; the shell writes these as log events. No user data but one key name. */
 export interface MemberEvents {
   leaderChanged(term: number, leaderId: string, role: string): void;
   stateChanged(state: 'replica' | 'pending' | 'primary', term: number): void;
@@ -13,6 +13,8 @@ export interface MemberEvents {
   snapshotDiscarded(index: number, reason: string): void;
   /** This member, or a file that it was sent, does not hold what the primary held at the same entry. */
   snapshotDiffers(index: number): void;
+  /** Entry `index` does not fit the keyspace (`#node/keyspace/conflicts.ts`); `key` is valid during the call. */
+  conflict(index: number, key: Uint8Array | null, reason: string): void;
   /** The log here begins anew after a snapshot from another member. */
   snapshotInstalled(index: number): void;
   /** That member's version does not read the log any more: it gets nothing of it until it is a newer one. */

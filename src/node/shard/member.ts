@@ -22,6 +22,7 @@ import { Batches } from './batches.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { standDelayOf } from './configure.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
+import { Convergence } from './convergence.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
 import { Generations } from './generations.ts';
@@ -32,6 +33,7 @@ import { type RefusedUser, usersOf } from './users.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import type { Ownership } from './ownership.ts';
 import {
+  PEER_FRAME_COMPARE,
   PEER_FRAME_MESSAGE,
   PEER_FRAME_MOVE,
   PEER_FRAME_OUTDATED,
@@ -65,6 +67,7 @@ export class Member {
   readonly lags: Lags;
   readonly slotMoves: SlotMoves;
   readonly generations: Generations;
+  readonly convergence: Convergence;
   users: UserTable;
   /** Users of the settings that are left out; the others stand. */
   refusedUsers: readonly RefusedUser[] = [];
@@ -111,6 +114,8 @@ export class Member {
     this.keyspace = new Keyspace({ hashSeed: options.hashSeed });
     this.keyspace.role = 'replica';
     this.keyspace.recording = false;
+    this.convergence = new Convergence(this, ports.peers, ports.events);
+    this.keyspace.conflicts.listener = (conflict) => this.convergence.conflict(conflict);
     this.#expiry = new Expiry(this.keyspace, ports.clock);
     this.#lastIndexAtStart = recovered.lastIndex;
     this.batches = new Batches(limits.maxEntryBytes);
@@ -124,8 +129,8 @@ export class Member {
       this.batches,
       this.#applierEvents(),
     );
-    const { raft, applier, ownership } = this;
-    const parts = { raft, applier, keyspace, identity, ports, ownership, readership };
+    const { raft, applier, ownership, convergence } = this;
+    const parts = { raft, applier, keyspace, identity, ports, ownership, readership, convergence };
     this.#checkpoints = new Checkpoints(this, parts);
     this.#formatEntries = new FormatEntries(this, readership, this.#proposals);
     this.snapshots = this.#checkpoints.snapshots;
@@ -152,7 +157,9 @@ export class Member {
     this.#diskIsStalled = stalled;
     this.#tickedMs = now;
     this.raft.setFreeToStand(!stalled && !this.generations.isOver);
-    this.raft.setStandDelay(standDelayOf(this.#options, this.applier.rebuilding));
+    this.raft.setStandDelay(
+      standDelayOf(this.#options, this.rebuilding || this.convergence.differs),
+    );
     this.raft.tick(now);
     this.role.considerHandOff(now, stalled);
     if (this.deletesByItself(now)) {
@@ -164,6 +171,7 @@ export class Member {
     }
     this.#formatEntries.tick(now);
     this.#checkpoints.tick(now);
+    this.convergence.tick(now);
     this.host.measure(now);
     this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
@@ -190,6 +198,7 @@ export class Member {
   receive(fromMemberId: string, frameType: number, bytes: Uint8Array): void {
     const now = this.#ports.clock.monotonicMs();
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
+    if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
     if (frameType === PEER_FRAME_READERS) {
       this.raft.readersAt(fromMemberId, now + READERS_MS);
       this.#ports.wakeAtOnce();

@@ -139,6 +139,8 @@ export const PEER_FRAME_MESSAGE = 6;
 export const PEER_FRAME_MOVE = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;
+/** From a replica to its primary, without payload: asks for a checkpoint (convergence.ts). Older versions ignore it. */
+export const PEER_FRAME_COMPARE = 9;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {

@@ -62,6 +62,8 @@ export interface SnapshotsOptions {
   readonly holdsTwo: () => boolean;
   /** The log will soon have no room, so that less of it is kept. */
   readonly logIsShort: () => boolean;
+  /** The keyspace differs from the primary's: the next file is fetched, not made. */
+  readonly keyspaceDiffers: () => boolean;
 }
 
 export interface SnapshotsEvents {
@@ -82,6 +84,8 @@ export interface SnapshotsEvents {
   damaged(): void;
   /** What this member holds, or was sent, is not what the primary had at the same entry. */
   differs(index: number): void;
+  /** The digest of this member's own keyspace at a checkpoint was compared with the committed one. */
+  compared(index: number, isEqual: boolean): void;
 }
 
 /** A snapshot of the own keyspace in the making. */
@@ -127,6 +131,11 @@ export class Snapshots {
     return this.#making !== null;
   }
 
+  /** A walk is under way. */
+  get walking(): boolean {
+    return this.#making?.state === 'walking';
+  }
+
   /** A file is on its way here; ticks ask for its pieces. */
   get fetching(): boolean {
     return this.#fetch !== null;
@@ -167,6 +176,7 @@ export class Snapshots {
   begin(head: CheckpointHead): void {
     const { keyspace, files, clock, clusterId, shard } = this.#options;
     if (keyspace === null || this.#making?.head.index === head.index) return;
+    if (this.#options.keyspaceDiffers()) return;
     // one that is walking goes on; one that nobody confirmed gives way
     if (this.#making !== null && this.#making.state !== 'walked') return;
     this.#abandonMaking('a later checkpoint');
@@ -272,7 +282,8 @@ export class Snapshots {
   /** What the primary found at a checkpoint that is on this disk is known. */
   #useDigest(nowMs: number): void {
     this.#publishIfConfirmed();
-    if (this.#options.keyspace !== null || !this.#lacksFile) return;
+    const makesFiles = this.#options.keyspace !== null && !this.#options.keyspaceDiffers();
+    if (makesFiles || !this.#lacksFile) return;
     if (this.#fetch !== null || nowMs < this.#fetchAtMs) return;
     this.#startFetch(this.#digest.index, null, nowMs);
   }
@@ -283,9 +294,11 @@ export class Snapshots {
     if (making.writer.digest !== this.#digest.digest) {
       this.mismatches++;
       this.#events.differs(making.head.index);
+      this.#events.compared(making.head.index, false);
       this.#abandonMaking('it differs');
       return;
     }
+    this.#events.compared(making.head.index, true);
     making.state = 'publishing';
     making.sink.publish((error) => {
       this.#making = null;
