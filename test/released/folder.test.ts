@@ -1,6 +1,7 @@
 /**
  * Folders of data that a released program wrote open whole. Each archive is named after the commit of that program: a
- * member alone, killed while it wrote, with a snapshot, a log after it, and a last write that the disk has in part.
+ * single member that was killed, with a snapshot and a log after it. Those of 3872238 end with a torn write. The
+ * poisoned ones ran `MULTI`, `GET string:2`, `EVAL "return redis.call('SADD','list','m')" 0`, `EXEC`.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,8 +22,18 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Runs the member on `folder`; a client of it, and what ends it. */
-async function run(folder: string): Promise<{ redis: Redis; stop: () => Promise<unknown> }> {
+/** Unpacks an archive into a temporary folder. */
+function unpack(name: string): string {
+  const parent = mkdtempSync(join(tmpdir(), 'holdfast-released-'));
+  cleanups.push(() => rmSync(parent, { recursive: true, force: true }));
+  const folder = join(parent, name);
+  mkdirSync(folder);
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, `${name}.tgz`), '-C', folder]);
+  return folder;
+}
+
+/** Runs the member on `folder`. Returns a client, a function that stops the member, and its log up to now. */
+async function run(folder: string) {
   const values: Record<string, string> = {
     member: 'old-0001-001',
     shard: '0001',
@@ -30,6 +41,7 @@ async function run(folder: string): Promise<{ redis: Redis; stop: () => Promise<
     'data-dir': join(folder, 'data'),
     'segment-bytes': '65536',
     'snapshot-log-bytes': '65536',
+    'engine-version': '7.3',
   };
   if (folder.endsWith('encrypted')) values['encryption-key-file'] = join(folder, 'keys');
   for (const port of ['client', 'peer', 'pulse', 'metrics', 'admin']) values[`${port}-port`] = '0';
@@ -55,7 +67,7 @@ async function run(folder: string): Promise<{ redis: Redis; stop: () => Promise<
     child.stdout.resume();
     const redis = new Redis({ host: '127.0.0.1', port: clientPort });
     cleanups.push(() => redis.disconnect());
-    return { redis, stop };
+    return { redis, stop, lines };
   }
   throw new Error(`the member ended: ${lines.join('\n')}`);
 }
@@ -88,11 +100,7 @@ async function contentOf(redis: Redis): Promise<unknown> {
 }
 
 test.each(['3872238', '3872238-encrypted'])('%s', { timeout: 180_000 }, async (name) => {
-  const parent = mkdtempSync(join(tmpdir(), 'holdfast-released-'));
-  cleanups.push(() => rmSync(parent, { recursive: true, force: true }));
-  const folder = join(parent, name);
-  mkdirSync(folder);
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, `${name}.tgz`), '-C', folder]);
+  const folder = unpack(name);
   const state = (): number => readFileSync(join(folder, 'data', 'log', 'state'))[VERSION_AT];
   expect(state()).toBe(2);
   // the second time on what the first has made of it
@@ -106,4 +114,54 @@ test.each(['3872238', '3872238-encrypted'])('%s', { timeout: 180_000 }, async (n
     redis.disconnect();
     await stop();
   }
+});
+
+test.each(['d464de7', 'd464de7-encrypted'])('%s', { timeout: 180_000 }, async (name) => {
+  const folder = unpack(name);
+  for (const written of [null, 'by this program']) {
+    const { redis, stop } = await run(folder);
+    expect(await contentOf(redis)).toEqual({ ...CONTENT, new: written });
+    // 1 is in the snapshot, 2 in the log
+    for (const n of [1, 2]) {
+      expect(await redis.xrange(`stream${n}`, '-', '+')).toEqual([
+        ['1-1', ['f', 'v']],
+        ['2-1', ['g', 'w']],
+      ]);
+      expect(await redis.xpending(`stream${n}`, 'group')).toEqual([
+        1,
+        '1-1',
+        '1-1',
+        [['reader', '1']],
+      ]);
+      expect(await redis.call('HPEXPIRETIME', `timed${n}`, 'FIELDS', 1, 'f')).toEqual([
+        CONTENT.expiry,
+      ]);
+      expect(await redis.fcall(`answer${n}`, 0)).toBe(42);
+    }
+    expect(await redis.dbsize()).toBe(written === null ? 49 : 50);
+    await redis.set('new', 'by this program');
+    redis.disconnect();
+    await stop();
+  }
+});
+
+test('a log that d464de7 poisoned opens, and the member logs the key', async () => {
+  const { redis, lines } = await run(unpack('d464de7-poisoned-log'));
+  expect(await contentOf(redis)).toEqual({ ...CONTENT, new: null });
+  expect(await redis.dbsize()).toBe(45);
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toContainEqual(
+    expect.objectContaining({ key: 'list', reason: 'setAdd does not fit: the key holds a list' }),
+  );
+});
+
+test('a snapshot in which d464de7 wrote a key twice opens with both values', async () => {
+  const { redis, lines } = await run(unpack('d464de7-poisoned-snapshot'));
+  expect(lines.join('\n')).toMatch(/"key":"list".*the snapshot has the key twice/);
+  const names = ['list', '{list}:duplicate:1'];
+  const [list, set] = (await redis.type('list')) === 'list' ? names : names.toReversed();
+  expect(await redis.smembers(set)).toEqual(['m']);
+  await redis.del(set);
+  await redis.rename(list, 'list');
+  expect(await contentOf(redis)).toEqual({ ...CONTENT, new: null });
+  expect(await redis.dbsize()).toBe(45);
 });
