@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { type Logger, pino } from 'pino';
+import { printableLines } from '#base/printable.ts';
 import { parseArguments, renderHelp } from '#node/config/arguments.ts';
 import { Node } from './node.ts';
 
@@ -54,6 +55,8 @@ function main(): void {
   const log = pino({
     level: options.logLevel,
     base: { cluster: options.cluster, shard: options.shard, member: options.member },
+    // JSON leaves some control characters unescaped, and clients and scripts choose some of what is logged.
+    hooks: { streamWrite: printableLines },
     timestamp: pino.stdTimeFunctions.isoTime,
   });
   process.on('uncaughtException', (error) => fail(log, error, 'uncaught exception'));

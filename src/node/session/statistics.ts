@@ -119,7 +119,8 @@ export class CommandStatistics {
   }
 
   /** Counts an error reply by its code (`WRONGTYPE`, `ERR`…). */
-  countError(code: string): void {
+  countError(given: string): void {
+    const code = safeCode(given);
     this.errorReplies++;
     const known = this.errors.get(code);
     if (known !== undefined) this.errors.set(code, known + 1);
@@ -127,9 +128,15 @@ export class CommandStatistics {
   }
 
   /** An error that was counted is about to be counted again. */
-  uncountError(code: string): void {
+  uncountError(given: string): void {
+    const code = safeCode(given);
     this.errorReplies--;
     const known = this.errors.get(code);
     if (known !== undefined) this.errors.set(code, known - 1);
   }
+}
+
+/** Scripts choose their error codes, which become INFO fields and metric labels: only harmless characters are kept. */
+function safeCode(code: string): string {
+  return code.replace(/[^\w.-]/g, '_');
 }
