@@ -2,7 +2,7 @@
  * What a connection is, apart from its input and output: who it is authenticated as, its name and modes, its
  * transaction. This is what commands may read and change (`SessionPort`).
  */
-import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { latin1 } from '#base/bytes.ts';
 import type { AclDenial } from '#node/acl/log.ts';
 import type { User } from '#node/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
@@ -13,6 +13,7 @@ import type { ReplyMode } from '#node/commands/session-port.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import type { ClientConnection } from './connection.ts';
 import type { SessionHost } from './host.ts';
+import { mayKeepListening } from './listening-permissions.ts';
 import { Output } from './output.ts';
 import type { Tracking } from './caches.ts';
 import { lostChannelOf } from '#node/pubsub/message.ts';
@@ -267,24 +268,17 @@ export abstract class ClientState {
    */
   usersChanged(): void {
     const { users } = this.host;
-    if (!this.#authenticated) {
+    const before = this.#user;
+    if (this.#authenticated) {
+      const user = users.find(before.name);
+      if (user === undefined || !user.on) this.kill();
+      else this.#user = user;
+    } else {
       this.#user = users.default;
       this.authRequired = !users.isOpen;
       this.standingChanged();
-      this.#judgeSubscriptions();
-      return;
     }
-    const user = users.find(this.#user.name);
-    if (user === undefined || !user.on) this.kill();
-    else this.#user = user;
-    this.#judgeSubscriptions();
-  }
-
-  /** Who may no longer listen to something that he is subscribed to is closed, as in Redis. */
-  #judgeSubscriptions(): void {
-    const { subscribed } = this;
-    if (subscribed.empty || mayListen(this.#user, subscribed)) return;
-    this.kill();
+    if (!mayKeepListening(this, before, this.host.node.commands)) this.kill();
   }
 
   block(command: BlockedCommand, timeoutMs: number): void {
@@ -340,17 +334,4 @@ export abstract class ClientState {
     const refusal = { reason, context, object, userName, client: this.describe(args) } as const;
     this.host.aclLog.add(refusal, this.host.clock.wallMs());
   }
-}
-
-/** The user has the rights to all of these subscriptions, whichever of his selectors give them. */
-function mayListen({ selectors }: User, subscribed: Subscribed): boolean {
-  for (const kind of ['channel', 'pattern', 'shard-channel'] as const) {
-    for (const name of subscribed.names(kind)) {
-      const bytes = fromLatin1(name);
-      const isPattern = kind === 'pattern';
-      if (!selectors.some((one) => one.allowsChannel(bytes, 0, bytes.length, isPattern)))
-        return false;
-    }
-  }
-  return true;
 }
