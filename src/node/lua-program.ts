@@ -5,6 +5,8 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { Logger } from 'pino';
 import type { LuaParts } from '#node/session/host.ts';
 
@@ -28,6 +30,17 @@ function loadLuaProgram(): LuaProgram {
   return { program: new WebAssembly.Module(bytes) };
 }
 
+let collect: (() => void) | null = null;
+
+/** Takes some milliseconds: keys are not on the heap. */
+function collectGarbage(): void {
+  if (collect === null) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as () => void;
+  }
+  collect();
+}
+
 /** The interpreter is read when the first script comes. */
 export function luaParts(log: Logger): LuaParts {
   let loaded: LuaProgram | null = null;
@@ -38,6 +51,7 @@ export function luaParts(log: Logger): LuaParts {
       if (loaded.program === null) log.error({ reason: loaded.reason }, 'no scripts can run');
       return loaded.program;
     },
+    collectGarbage,
     sha1: (bytes) => hash('sha1', bytes),
     log: (level, text) => log[LEVELS[level] ?? 'info']({ text }, 'a script says'),
   };

@@ -89,7 +89,7 @@ const TEXTS = [
 
 const HOST: LuaHost = {
   reply: { view: viewOf(fromLatin1('+PONG\r\n')), length: 7 },
-  call: () => undefined,
+  call: () => false,
   mayRun: () => 'yes',
   check: () => 'go-on',
   log: () => undefined,

@@ -39,7 +39,7 @@ test('they outlive primaries and restarts from snapshots, and so does who has ch
   expect(replica.disk.snapshots.files.length).toBeGreaterThan(0);
   shard.start(replica);
   shard.world.runUntil(shard.world.nowMs + 2000);
-  expect(replica.member?.digest()).toEqual(first.member?.digest());
+  expect(replica.digest()).toEqual(first.digest());
   shard.crash(first);
   expect(shard.ready()).toBe(replica);
   expect(contents(shard, shard.connect(replica))).toEqual(['2', '1', '0', null]);
@@ -62,7 +62,7 @@ test('W6: SWAPDB, MOVE and FLUSHDB that a primary could not commit have not happ
   const next = shard.ready();
   expect(next).not.toBe(first);
   shard.world.runUntil(shard.world.nowMs + 2000);
-  expect(first.member?.digest()).toEqual(next.member?.digest());
+  expect(first.digest()).toEqual(next.digest());
   expect(next.member?.keyspace.databases().map(({ keys }) => keys)).toEqual([1, 1, 1, 1]);
   expect(contents(shard, shard.connect(next))).toEqual(['0', '1', '2', '3']);
 });

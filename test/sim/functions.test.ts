@@ -27,7 +27,7 @@ test('libraries outlive primaries, restarts from snapshots and FLUSHALL', () => 
   expect(replica.disk.snapshots.files.length).toBeGreaterThan(0);
   shard.start(replica);
   shard.world.runUntil(shard.world.nowMs + 2000);
-  expect(replica.member?.digest()).toEqual(first.member?.digest());
+  expect(replica.digest()).toEqual(first.digest());
   shard.crash(first);
   const next = shard.ready();
   expect(next).toBe(replica);
@@ -57,7 +57,7 @@ test('W6: a library that a primary could not commit is gone there, and its funct
   const reader = shard.connect(first);
   ask(shard, reader, 'READONLY');
   expect(ask(shard, reader, 'FCALL', 'one', '0')).toBe(1);
-  expect(first.member?.digest()).toEqual(next.member?.digest());
+  expect(first.digest()).toEqual(next.digest());
 });
 
 test('a shard that never had a slot gets the functions with its first', () => {

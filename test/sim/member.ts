@@ -65,4 +65,11 @@ export class SimMember {
     this.clock = new SimClock(world, 1);
     this.disk = new SimDisk(world, this.clock);
   }
+
+  /** Throws if the member has no digest now, so that comparing two members cannot pass with nothing to compare. */
+  digest(): { readonly index: number; readonly digest: string } {
+    const digest = this.member?.digest() ?? null;
+    if (digest === null) throw new Error(`${this.name} is down or has uncommitted effects`);
+    return digest;
+  }
 }

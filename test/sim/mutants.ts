@@ -225,8 +225,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/role.ts',
-        find: 'if (unproposed && !keyspace.undo(batches.openNumber - 1)) this.rebuild();',
-        replace: '',
+        find: '(unproposed && !keyspace.undo(batches.openNumber - 1))',
+        replace: 'false',
       },
     ],
   },

@@ -437,7 +437,7 @@ test('W2, W6: a script that is killed leaves nothing in the shard, and no reader
   shard.network.heal();
   const next = shard.ready();
   pass(shard, 2000);
-  expect(member.digest()).toEqual(next.member?.digest());
+  expect(primary.digest()).toEqual(next.digest());
   const reader = shard.connect(primary);
   ask(shard, reader, 'READONLY');
   expect(ask(shard, reader, 'GET', 'k')).toBe('before');

@@ -81,6 +81,6 @@ test('a member that lost its disk gets what the shard began with as a snapshot',
     member?.applier.appliedIndex === primary.member?.raft.commitIndex;
   expect(shard.world.runWhile(() => level(newcomer), 10_000)).toBe(true);
   expect(newcomer.disk.snapshots.files.map(({ index }) => index)).toEqual([1]);
-  expect(newcomer.member?.digest()?.digest).toBe(primary.member?.digest()?.digest);
+  expect(newcomer.digest().digest).toBe(primary.digest().digest);
   expect(newcomer.member?.keyspace.size).toBe(KEYS + 1);
 });

@@ -23,6 +23,7 @@ export const LIMITS: MemberLimits = {
 export const SESSION_LIMITS: SessionLimits = {
   bulkBytes: 1 << 29,
   queryBufferBytes: 1 << 30,
+  scriptStallMs: 2500,
   unauthenticatedQueryBufferBytes: 1 << 20,
   withheldReplyBytes: 1 << 20,
   pushes: PUSH_LIMITS,

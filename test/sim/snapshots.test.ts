@@ -15,10 +15,7 @@ function write(shard: SimShard, client: SimConnection, from: number, to: number)
 /** Every data member holds the same, and so do their logs' ends. */
 function expectLevel(shard: SimShard): void {
   pass(shard, 1000);
-  const held = shard.members
-    .filter(({ kind }) => kind === 'data')
-    .map(({ member }) => member?.digest());
-  expect(held[0]).not.toBeNull();
+  const held = shard.members.filter(({ kind }) => kind === 'data').map((member) => member.digest());
   for (const digest of held) expect(digest).toEqual(held[0]);
 }
 

@@ -107,6 +107,6 @@ test('a member that was set back to an older version stops where it is, and goes
   expect(told).toHaveLength(1);
   shard.formatLevels.set(replica.id, FORMAT_LEVEL);
   pass(shard, 2000);
-  expect(replica.member?.digest()).toEqual(primary.member?.digest());
+  expect(replica.digest()).toEqual(primary.digest());
   expect(replica.member?.ownership.logged).toBe(true);
 });

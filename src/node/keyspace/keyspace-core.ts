@@ -286,6 +286,11 @@ export class KeyspaceCore {
     this.#savepoint.forget();
   }
 
+  /** Memory that the open batch takes outside the arena: its effects and how to undo them. */
+  get openBatchBytes(): number {
+    return this.store.effects.length + this.store.undo.openRowBytes;
+  }
+
   /** False when too much went on since {@link setSavepoint} for {@link goBack}. */
   get mayGoBack(): boolean {
     return this.#savepoint.reachable;

@@ -120,6 +120,11 @@ export class UndoLog {
     return bytes;
   }
 
+  /** Bytes of the rows of the open batch. */
+  get openRowBytes(): number {
+    return this.#writer.length - this.#batches[this.#batches.length - 1].rowStart;
+  }
+
   /** The number that changes have from now on. */
   openBatch(number: number): void {
     const open = this.#batches[this.#batches.length - 1];

@@ -13,7 +13,7 @@ class Echo implements LuaHost {
   answer: 'go-on' | 'kill' | 'pause' = 'go-on';
   asked = 0;
 
-  call(memory: Uint8Array, ranges: Int32Array, at: number, count: number): void {
+  call(memory: Uint8Array, ranges: Int32Array, at: number, count: number): boolean {
     const words = Array.from({ length: count }, (_, i) =>
       latin1(memory, ranges[at + 2 * i], ranges[at + 2 * i + 1]),
     );
@@ -21,6 +21,7 @@ class Echo implements LuaHost {
     const said = words[0] === 'say' ? words[1] : `*${count}\r\n${bulks}`;
     this.reply.view = viewOf(fromLatin1(said));
     this.reply.length = said.length;
+    return false;
   }
 
   mayRun(): 'yes' {
@@ -180,6 +181,75 @@ test('a long script is paused and goes on, in pcall too, but not below other fun
   expect(run('return 1')).toBe(':1\r\n');
 });
 
+const SPIN = 'for i = 1, 1e5 do end';
+
+test.each([
+  [`xpcall(function() ${SPIN} return 1, 2 end, error)`, 'true 1 2'],
+  [`xpcall(function() ${SPIN} error('x', 0) end, function(e) return e .. 'y' end)`, 'false xy'],
+  [`xpcall(function() ${SPIN} error({err = 'x'}) end, type)`, 'false table'],
+  [`pcall(pcall, pcall, function() ${SPIN} return 1 end)`, 'true true true 1'],
+  [`coroutine.resume(coroutine.create(function(a) ${SPIN} return a, 2 end), 1)`, 'true 1 2'],
+  [`coroutine.resume(coroutine.create(function() ${SPIN} error('x', 0) end))`, 'false x'],
+  [`coroutine.wrap(function() ${SPIN} coroutine.yield(1, 2) end)()`, '1 2'],
+  [`pcall(coroutine.wrap(function() ${SPIN} coroutine.yield(1) end))`, 'true 1'],
+  [`pcall(coroutine.wrap(function() ${SPIN} error('x', 0) end))`, 'false x'],
+  [
+    `xpcall(function() coroutine.wrap(function() ${SPIN} error('x', 0) end)() end, string.upper)`,
+    'false USER_SCRIPT:1: X',
+  ],
+  [
+    `coroutine.wrap(function() return pcall(function() ${SPIN} coroutine.yield() end) end)()`,
+    'false attempt to yield across metamethod/C-call boundary',
+  ],
+  [
+    `coroutine.wrap(function()
+      local outer = coroutine.running()
+      return coroutine.wrap(function()
+        local inner = coroutine.running()
+        return pcall(function()
+          ${SPIN}
+          return coroutine.running() == inner, coroutine.status(inner), coroutine.status(outer),
+            coroutine.resume(outer)
+        end)
+      end)()
+    end)()`,
+    'true true running normal false cannot resume normal coroutine',
+  ],
+  [
+    `(function()
+      local next = coroutine.wrap(function(n) while true do ${SPIN} n = coroutine.yield(n * 2) end end)
+      return next(1), next(2), next(3), coroutine.running()
+    end)()`,
+    '2 4 6 nil',
+  ],
+])('pauses in xpcall and coroutines do not change the result of %s', (call, expected) => {
+  const { host, lua, reply, run } = start();
+  const script = `local function show(...) local all = {} for i = 1, select('#', ...) do all[i] = tostring((select(i, ...))) end return table.concat(all, ' ') end return show(${call})`;
+  const bulk = `$${expected.length}\r\n${expected}\r\n`;
+  expect(run(script)).toBe(bulk);
+  host.answer = 'pause';
+  let result = run(script);
+  expect(result).toBe('paused');
+  while (result === 'paused') result = reply(lua.resume());
+  expect(result).toBe(bulk);
+});
+
+test('a coroutine that a library keeps is dead after the function that ran it was abandoned', () => {
+  const { host, lua, reply } = start();
+  lua.load(
+    utf8(`local kept
+      redis.register_function('spin', function()
+        kept = coroutine.create(function() while true do end end) coroutine.resume(kept) end)
+      redis.register_function('status', function() return coroutine.status(kept) end)`),
+  );
+  const [spin, status] = lua.registered;
+  host.answer = 'pause';
+  expect(lua.run(spin.handle, Arguments.of(), 0, 0, 2)).toBe('paused');
+  lua.abandon();
+  host.answer = 'go-on';
+  expect(reply(lua.run(status.handle, Arguments.of(), 0, 0, 2))).toBe('$4\r\ndead\r\n');
+});
+
 test('no pcall, error handler, coroutine or last line outlives a kill', () => {
   const { host, run } = start();
   host.answer = 'kill';
@@ -198,18 +268,22 @@ test('no pcall, error handler, coroutine or last line outlives a kill', () => {
   expect(run('return 1')).toBe(':1\r\n');
 });
 
-test('functions of C that take long or much are ended, too', () => {
+test('C code that ignores a kill is aborted', () => {
+  const { host, run } = start();
+  host.answer = 'kill';
+  expect(() => run("return ('x'):rep(3000):match('.-.-.-.-b')")).toThrow('unreachable');
+});
+
+test('C functions respect the memory limit', () => {
   const { host, lua, run } = start();
   const nested = "local t = {('x'):rep(1e4)} for i = 1, 60 do t = {t, t, t} end";
   expect(run(`${nested} return cjson.encode(t)`)).toMatch(/^-ERR user_script:1: not enough memory/);
+  expect(run("return cjson.encode(('\\1'):rep(4e6))")).toMatch(/^-ERR user_script:1: not enough/);
   expect(run(`${nested} return t`)).toMatch(/^-ERR not enough memory/);
-  host.answer = 'kill';
-  expect(run("return ('x'):rep(1e6):match('.-b')")).toMatch(/^-ERR Script killed by user/);
-  expect(run(`${nested} return cmsgpack.pack(t)`)).toMatch(/^-ERR (?:Script killed|.*memory)/);
   expect(run("return (''):rep(2e9)")).toBe('$0\r\n\r\n');
-  host.answer = 'go-on';
+  host.asked = 0;
   expect(run("for i = 1, 200 do redis.call('x') end return 1")).toBe(':1\r\n');
-  expect(host.asked).toBeGreaterThan(10);
+  expect(host.asked).toBeGreaterThanOrEqual(10);
   run('collectgarbage()');
   expect(lua.usedBytes).toBeLessThan(1024 * 1024);
 });

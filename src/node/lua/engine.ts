@@ -16,8 +16,9 @@ export interface LuaHost {
   /**
    * redis.call and redis.pcall. Argument i is memory[ranges[at + 2i], ranges[at + 2i + 1]); the reply, in the protocol
    * that the script asks for, is left in `reply`. Errors are replies too. Nothing here may call the engine.
+   * Returns true if {@link check} should be called at once.
    */
-  call(memory: Uint8Array, ranges: Int32Array, at: number, count: number, protocol: 2 | 3): void;
+  call(memory: Uint8Array, ranges: Int32Array, at: number, count: number, protocol: 2 | 3): boolean;
   /** RESP, good until the next call. */
   readonly reply: { readonly view: DataView; readonly length: number };
   /** redis.acl_check_cmd: may the caller run this? 'unknown' when there is no such command. */
@@ -28,8 +29,9 @@ export interface LuaHost {
     count: number,
   ): 'yes' | 'no' | 'unknown';
   /**
-   * Asked every 100,000 instructions or 20 commands: go on, end the script (no pcall catches that), or pause it.
-   * A script is not paused while a C function is below it, as table.sort: then it goes on, and this is asked again.
+   * Called every 10,000 instructions, 20 commands or comparable work in C. 'kill' ends the script, and no pcall catches
+   * that; if C code is running and does not return, the engine throws. 'pause' has no effect below a C function such as
+   * table.sort, a metamethod, an iterator or an error handler: the script continues, and this is called again.
    */
   check(): 'go-on' | 'kill' | 'pause';
   /** redis.log; `level` is 0 (debug) to 3 (warning). */
@@ -76,6 +78,9 @@ interface Exports {
   abandon(): void;
 }
 
+/** redis.log truncates longer messages, as in Redis. */
+const MOST_LOGGED_BYTES = 1024;
+
 const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused'];
 const CHECKS = { 'go-on': 0, kill: 1, pause: 2 } as const;
 const ALLOWED = { no: 0, yes: 1, unknown: -1 } as const;
@@ -109,22 +114,22 @@ export class LuaEngine {
     this.#host = host;
     this.limitBytes = options.limitBytes;
     const imports = {
-      call: (count: number, ranges: number, protocol: number) => {
-        this.#call(count, ranges, protocol === 3 ? 3 : 2);
-      },
+      call: (count: number, ranges: number, protocol: number) =>
+        this.#call(count, ranges, protocol === 3 ? 3 : 2) ? 1 : 0,
       mayRun: (count: number, ranges: number) => {
         this.#refresh();
         return ALLOWED[host.mayRun(this.bytes, this.#ranges, ranges >> 2, count)];
       },
       check: () => {
-        const answer = host.check();
+        // The interpreter also works while it starts or frees a script.
+        const answer = this.#state === 'running' ? host.check() : 'go-on';
         const goesOn = this.#hasResumed && answer === 'pause';
         this.#hasResumed = false;
         return CHECKS[goesOn ? 'go-on' : answer];
       },
       log: (level: number, at: number, length: number) => {
         this.#refresh();
-        host.log(level, text(this.bytes, at, at + length));
+        host.log(level, text(this.bytes, at, at + Math.min(length, MOST_LOGGED_BYTES)));
       },
       sha1: (at: number, length: number, to: number) => {
         this.#refresh();
@@ -166,7 +171,7 @@ export class LuaEngine {
 
   /**
    * Compiles a script (its shebang line already taken off by the caller, the line count kept): a handle, or 0 with the
-   * error as the reply. `name`, its SHA-1, is what errors call it.
+   * error as the reply. `name`, its SHA-1, is what errors call it. Throws as {@link run} does.
    */
   compile(source: Uint8Array, name: string): number {
     this.#beIdle();
@@ -174,7 +179,9 @@ export class LuaEngine {
     this.#reserve(source.length + label.length);
     this.#put(source, 0);
     this.#put(label, source.length);
+    this.#state = 'running';
     const handle = this.#lua.compile(source.length, label.length);
+    this.#state = 'idle';
     if (handle === 0) this.#replied();
     return handle;
   }
@@ -192,7 +199,10 @@ export class LuaEngine {
     this.#beIdle();
     this.#registered = [];
     this.#put(source, 0);
-    if (this.#lua.load(source.length) === 0) return true;
+    this.#state = 'running';
+    const failed = this.#lua.load(source.length);
+    this.#state = 'idle';
+    if (failed === 0) return true;
     for (const { handle } of this.#registered) this.#lua.forget(handle);
     this.#registered = [];
     this.#replied();
@@ -272,13 +282,14 @@ export class LuaEngine {
     return start;
   }
 
-  #call(count: number, ranges: number, protocol: 2 | 3): void {
+  #call(count: number, ranges: number, protocol: 2 | 3): boolean {
     this.#refresh();
-    this.#host.call(this.bytes, this.#ranges, ranges >> 2, count, protocol);
+    const checksNow = this.#host.call(this.bytes, this.#ranges, ranges >> 2, count, protocol);
     const { view, length } = this.#host.reply;
     const to = this.#reserve(length + 1);
     copyBytes(this.#view, to, view, 0, length);
     this.bytes[to + length] = 0;
+    return checksNow;
   }
 
   #register(

@@ -228,15 +228,26 @@ export const ERRORS = {
   negativeScriptKeys: "ERR Number of keys can't be negative",
   noScript: 'NOSCRIPT No matching script. Please use EVAL.',
   noScriptRuns: 'NOTBUSY No scripts in execution right now.',
-  scriptHasWritten:
-    'UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.',
+  scriptKilled: 'ERR Script killed by user with SCRIPT KILL...',
+  scriptTooLong: (limitMs: number): string =>
+    `ERR Script ended and rolled back: it ran for ${limitMs} ms (half of max-stall-ms) where it cannot be paused, such as in MULTI, a callback, a metamethod or one library call`,
+  scriptTooLarge:
+    'OOM Script ended and rolled back: its writes and messages need more memory than this member allows; split the work into smaller scripts',
+  scriptOutdated:
+    "TRYAGAIN Script ended and rolled back: this member's role or data changed while the script was running",
+  scriptTooComplex: 'ERR Error compiling script (new function): it needs too much time or memory',
+  libraryTooComplex:
+    'ERR Error registering functions: FUNCTION LOAD timeout, or not enough stack or memory',
+  librariesTooSlow: (limitMs: number): string =>
+    `ERR All libraries together would take more than ${limitMs} ms to load`,
   scriptIsLong:
     'BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.',
   functionIsLong:
     'BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.',
   noLua:
     'ERR This node has no interpreter for scripts: lua.wasm is missing. Run `npm run setup` where the node was installed, and restart it.',
-  scriptBroke: 'ERR The script was ended: it needs more stack or memory than there is',
+  scriptBroke:
+    'ERR The script was ended and rolled back: it needs more stack or memory than there is',
   invalidShebang: 'ERR Invalid script shebang',
   unknownScriptEngine: (name: string): string => `ERR Unexpected engine in script shebang: ${name}`,
   unknownShebangOption: (option: string): string => `ERR Unknown lua shebang option: ${option}`,
@@ -255,6 +266,7 @@ export const ERRORS = {
   scriptCrossSlot: 'ERR Script attempted to access keys that do not hash to the same slot',
   scriptMovingSlot: 'TRYAGAIN Slots are moving, so this script cannot write there now',
   scriptForeignSlot: 'ERR Script attempted to access a non local key in a cluster node',
+  commandTooLargeForScript: 'ERR The command exceeds client-query-buffer-limit; split it',
   replyTooLargeForScript: 'ERR The reply is too large for a script',
   functionFlushMode: 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option',
   libraryNameMissing: 'ERR library name argument was not given',

@@ -18,6 +18,7 @@ import {
   unknownSubcommand,
 } from './checks.ts';
 import type { Refusal, SessionHost } from './host.ts';
+import { isForThisMember } from './member-commands.ts';
 import {
   denialOf,
   endByError,
@@ -109,6 +110,7 @@ function isLedOn(
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
+  if (!entry.hasKeys && isForThisMember(entry, args, host.runner.scripts.paused)) return false;
   const refusal = host.leadOn(session, entry);
   if (refusal === null) return false;
   if (refusal.kind === 'park') session.park(entry, args);
@@ -132,7 +134,7 @@ function isAllowed(
 /** The slot of the keys of the command, or of all that EXEC would run; {@link NOWHERE} when it needs no slot. */
 function slotOfAll(
   { transaction }: Session,
-  { keyspace, clusterMode }: SessionHost,
+  { keyspace, clusterMode, runner }: SessionHost,
   entry: CommandEntry,
   args: Arguments,
 ): number {
@@ -140,9 +142,11 @@ function slotOfAll(
     if (!entry.touchesKeyspace && !entry.hasKeys) return NOWHERE;
     return clusterMode ? slotOf(entry, args, keyspace) : NO_SLOT;
   }
-  if (!transaction.open) return NOWHERE;
+  // Every EXEC is a unit, so it is routed, and waits, while a script has its unit open.
+  const keyless = runner.scripts.paused ? NO_SLOT : NOWHERE;
+  if (!transaction.open) return keyless;
   const slot = clusterMode ? slotOfQueue(transaction, keyspace) : NO_SLOT;
-  return slot === NO_SLOT && !transaction.touchesKeyspace ? NOWHERE : slot;
+  return slot === NO_SLOT && !transaction.touchesKeyspace ? keyless : slot;
 }
 
 /** Asks the host whether the slot is served here; answers or parks and returns false when not. */

@@ -31,9 +31,13 @@ import type { ScriptCall, ScriptMemory } from './script-runner.ts';
 
 /** A library that is new may run for so long while it is loaded, as in Redis. */
 const LOADING_MS = 500;
+/** A member loads all libraries in one step, for example after a failover, so their total time is limited too. */
+const ALL_LOADING_MS = 1500;
 
 /** A library as the interpreter has it, and what its functions remember. */
-interface Loaded extends LoadedLibrary, ScriptMemory {}
+interface Loaded extends LoadedLibrary, ScriptMemory {
+  readonly loadingMs: number;
+}
 
 export class FunctionTable implements FunctionsPort {
   readonly #host: SessionHost;
@@ -101,9 +105,9 @@ export class FunctionTable implements FunctionsPort {
     try {
       return this.#add(sources, policy);
     } catch {
-      // the interpreter's stack ran over, or there was no memory for what cannot do without
+      // The stack overflowed, memory ran out, or C code was aborted because it ran for too long.
       this.#drop();
-      return ERRORS.scriptBroke;
+      return ERRORS.libraryTooComplex;
     }
   }
 
@@ -157,17 +161,21 @@ export class FunctionTable implements FunctionsPort {
   #refusal(fresh: ReadonlyMap<string, Loaded>, policy: LoadPolicy): string | null {
     const names = new Set<string>();
     let bytes = 0;
-    for (const [name, { library, functions }] of this.#loaded) {
+    let totalMs = 0;
+    for (const [name, { library, functions, loadingMs }] of this.#loaded) {
       if (policy === 'append' && fresh.has(name)) return ERRORS.restoredLibraryExists(name);
       if (policy === 'flush' || fresh.has(name)) continue;
       for (const { name: called } of functions) names.add(called.toLowerCase());
       bytes += bytesOf(library);
+      totalMs += loadingMs;
     }
     for (const loaded of fresh.values()) {
       const double = nameIn(loaded, names);
       if (double !== undefined) return ERRORS.functionExists(double);
       bytes += bytesOf(loaded.library);
+      totalMs += loaded.loadingMs;
     }
+    if (totalMs > ALL_LOADING_MS) return ERRORS.librariesTooSlow(ALL_LOADING_MS);
     return bytes > MOST_LIBRARY_BYTES ? ERRORS.librariesTooLarge(MOST_LIBRARY_BYTES) : null;
   }
 
@@ -197,12 +205,12 @@ export class FunctionTable implements FunctionsPort {
     }
     this.#libraries = all;
     this.#functions = new Map();
-    const broke = this.#drop;
+    const discardEngine = this.#drop;
     for (const memory of this.#loaded.values()) {
       for (const { name, handle, flags } of memory.functions) {
         const engine = this.#engineOfNow();
         const called = { name, memory };
-        this.#functions.set(name.toLowerCase(), { engine, handle, flags, broke, called });
+        this.#functions.set(name.toLowerCase(), { engine, handle, flags, discardEngine, called });
       }
     }
   }
@@ -220,7 +228,7 @@ export class FunctionTable implements FunctionsPort {
       // it took little time where it was new
       const loaded = this.#compile(library, Number.POSITIVE_INFINITY);
       if (typeof loaded === 'string') isWhole = false;
-      const without = { library, functions: [], seenBatch: 0 };
+      const without = { library, functions: [], seenBatch: 0, loadingMs: 0 };
       this.#loaded.set(library.name, typeof loaded === 'string' ? without : loaded);
     }
     return isWhole;
@@ -230,8 +238,11 @@ export class FunctionTable implements FunctionsPort {
   #compile(library: Library, mostMs: number): Loaded | string {
     const engine = this.#engineOfNow();
     this.#runner.scripts.limitLoading(mostMs);
+    const { clock } = this.#host;
+    const startMs = clock.monotonicMs();
     if (engine.load(codeOf(library.source))) {
-      return { library, functions: engine.registered, seenBatch: 0 };
+      const loadingMs = clock.monotonicMs() - startMs;
+      return { library, functions: engine.registered, seenBatch: 0, loadingMs };
     }
     // without the `-` and the line end
     return latin1(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);

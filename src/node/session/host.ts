@@ -33,6 +33,8 @@ export interface LuaParts {
   sha1(bytes: Uint8Array): string;
   /** redis.log; `level` is 0 (debug) to 3 (warning). */
   log(level: number, text: string): void;
+  /** Nothing else frees the memory of an interpreter that was discarded. */
+  collectGarbage(): void;
 }
 
 /** Why a command cannot run here now. Hosts keep these objects and hand out the same ones again. */
@@ -58,6 +60,8 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   readonly mostUnreadBytes: number;
   /** What all subscriptions together may take. */
   readonly subscriptionBytes: number;
+  /** A script that runs this long where it cannot be paused is ended. */
+  readonly scriptStallMs: number;
 }
 
 export interface SessionHost {
@@ -128,6 +132,11 @@ export interface SessionHost {
    * Call `runner.resumeScript` in each turn until it is over, and `runner.abandonScript` before a step-down.
    */
   scriptPaused(): void;
+  /**
+   * The keyspace has changes that are not in the recorded effects and cannot be undone. No reply may leave and no other
+   * unit may start until the host has reloaded the keyspace from the log.
+   */
+  reloadKeyspace(): void;
   /** A unit starts: calls `keyspace.beginCommand()`, at this turn's time. */
   beginUnit(): void;
   /**

@@ -61,6 +61,7 @@ export class Monitors {
     }
     line.raw(LINE_END);
     const push = pushes.ofUnit(line.copy());
+    line.clear();
     for (const session of this.#sessions) session.push(push);
   }
 }

@@ -34,6 +34,8 @@ export const PUSH_LIMITS: PushLimits = {
 
 /** What a push beyond its bytes takes in each queue. */
 const OVERHEAD_BYTES = 16;
+/** Heap memory of a push and its byte array, without the bytes. */
+const PUSH_OBJECT_BYTES = 512;
 /** So many bytes of small pushes are sent as one. */
 const JOINED_BYTES = 64 * 1024;
 /** Pushes that have left are cut off the array when there are so many. */
@@ -124,6 +126,8 @@ export interface PushHost {
 export class Pushes {
   /** Connections that were cut off because they took too little. */
   cutOff = 0;
+  /** Memory taken by all pushes that {@link ofUnit} has made, in bytes; it never decreases. */
+  madeBytes = 0;
   readonly #host: PushHost;
   /** Their queues are not empty, or overflowed. */
   #waiting: Session[] = [];
@@ -146,6 +150,7 @@ export class Pushes {
   ofUnit(bytes: Uint8Array): Push {
     const push = new Push(bytes, UNDECIDED);
     this.#undecided.push(push);
+    this.madeBytes += bytes.length + PUSH_OBJECT_BYTES;
     return push;
   }
 
@@ -165,13 +170,16 @@ export class Pushes {
     this.#undecided.length = 0;
   }
 
-  /** What the running unit has done was taken back: its pushes reach nobody. */
-  cancel(): void {
-    for (const push of this.#undecided) {
+  get undecidedCount(): number {
+    return this.#undecided.length;
+  }
+
+  /** The running unit was rolled back to where it had made `kept` pushes: later ones are not sent. */
+  cancel(kept: number): void {
+    for (const push of this.#undecided.splice(kept)) {
       push.isVoid = true;
       push.awaited = LEAVES_AT_ONCE;
     }
-    this.#undecided.length = 0;
   }
 
   /** The unit that runs is paused: other commands decide about their own pushes. Give these back before it goes on. */
@@ -182,7 +190,7 @@ export class Pushes {
   }
 
   takeBack(pushes: readonly Push[]): void {
-    this.#undecided.push(...pushes);
+    this.#undecided = pushes.concat(this.#undecided);
   }
 
   /** Gives a connection a push; {@link release} sends it. */

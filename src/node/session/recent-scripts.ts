@@ -30,6 +30,11 @@ export class RecentScripts<T> {
     this.#places[placeOf(view, 0, name.length)] = { name: view, value };
   }
 
+  forget(value: T): void {
+    for (let at = 0; at < PLACES; at++)
+      if (this.#places[at]?.value === value) this.#places[at] = null;
+  }
+
   clear(): void {
     this.#places.fill(null);
   }

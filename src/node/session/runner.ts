@@ -108,6 +108,8 @@ export class Runner implements CommandContext {
   #finish(session: Session, entry: CommandEntry, args: Arguments, from: number): void {
     const { waker } = this;
     const touches = entry.touchesKeyspace;
+    if (this.scripts.failedRollback !== null)
+      this.#discardUnit(entry, from, this.scripts.failedRollback);
     if (session.blockedCommand !== null) waker.add(session, entry, session.blockedCommand);
     const awaited = this.#unit.finishReply(session, entry, from);
     if (waker.hasInterrupted) {
@@ -120,6 +122,15 @@ export class Runner implements CommandContext {
       this.goTo(session, args);
     }
     this.#host.endUnit(awaited);
+  }
+
+  /** A script was ended and could not be undone alone: nothing of the unit is logged, and its reply is the error. */
+  #discardUnit(entry: CommandEntry, from: number, error: string): void {
+    this.scripts.failedRollback = null;
+    this.#unit.discard();
+    if (this.session.ended) return;
+    this.reply.truncate(from);
+    this.reply.error(entry.isExec ? `EXECABORT Transaction discarded because of: ${error}` : error);
   }
 
   #pause(session: Session, entry: CommandEntry, args: Arguments): void {

@@ -17,14 +17,10 @@ import { type Declared, declaredBy } from './shebang.ts';
 /** Of the scripts that only EVAL brought so many are kept, as in Redis 7.4, and of all so many. */
 const MOST_PASSING = 500;
 const MOST_SCRIPTS = 10_000;
-/** An interpreter's memory never shrinks: above this it is dropped when Lua holds little of it. */
-const LARGE_BYTES = 32 * 1024 * 1024;
 
 interface Script extends Declared {
   readonly sha1: string;
   readonly source: Uint8Array;
-  /** False when it was forgotten. */
-  isKept: boolean;
   /** SCRIPT LOAD asked for it. */
   asked: boolean;
   /** In the present interpreter; null when it has yet to be compiled there. */
@@ -34,6 +30,8 @@ interface Script extends Declared {
 }
 
 export class ScriptCache implements ScriptsPort {
+  /** Total size of the scripts' texts. It has the same limit as the interpreter's memory. */
+  textBytes = 0;
   readonly #host: SessionHost;
   readonly #runner: Runner;
   readonly #scripts = new Map<string, Script>();
@@ -59,13 +57,6 @@ export class ScriptCache implements ScriptsPort {
     return this.#engine?.bytes.length ?? 0;
   }
 
-  /** What the scripts' texts take. */
-  get textBytes(): number {
-    let bytes = 0;
-    for (const { source } of this.#scripts.values()) bytes += source.length;
-    return bytes;
-  }
-
   has(sha1: string): boolean {
     return this.#scripts.has(sha1.toLowerCase());
   }
@@ -77,14 +68,14 @@ export class ScriptCache implements ScriptsPort {
   runText(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
     const { args, reply } = context;
     let script = this.#texts.find(args.bytes, args.start(1), args.end(1));
-    if (script?.isKept !== true) script = this.#keep(args.view(1), false, reply);
+    script ??= this.#keep(args.view(1), false, reply);
     if (script !== null) this.#run(context, script, firstKey, keys, readOnly);
   }
 
   runKnown(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
     const { args, reply } = context;
     let script = this.#names.find(args.bytes, args.start(1), args.end(1));
-    if (script?.isKept !== true) {
+    if (script === null) {
       script = this.#scripts.get(args.latin1(1).toLowerCase()) ?? null;
       if (script === null) {
         reply.error(ERRORS.noScript);
@@ -102,6 +93,10 @@ export class ScriptCache implements ScriptsPort {
       reply.error(ERRORS.noLua);
       return null;
     }
+    if (source.length > this.#runner.scripts.limitBytes) {
+      reply.error(ERRORS.scriptTooComplex);
+      return null;
+    }
     const sha1 = lua.sha1(source);
     const known = this.#scripts.get(sha1);
     if (known !== undefined) {
@@ -117,7 +112,7 @@ export class ScriptCache implements ScriptsPort {
       reply.error(declared);
       return null;
     }
-    const kept = { sha1, source: source.slice(), asked, isKept: true, usedAt: ++this.#uses };
+    const kept = { sha1, source: source.slice(), asked, usedAt: ++this.#uses };
     const script: Script = { ...declared, ...kept, call: null };
     if (this.#compile(script, reply) === null) return null;
     this.#scripts.set(sha1, script);
@@ -125,6 +120,8 @@ export class ScriptCache implements ScriptsPort {
     if (!asked) this.#passing++;
     if (this.#passing > MOST_PASSING) this.#forgetOldest(true);
     else if (this.#scripts.size > MOST_SCRIPTS) this.#forgetOldest(false);
+    this.textBytes += source.length;
+    while (this.textBytes > this.#runner.scripts.limitBytes) this.#forgetOldest(false);
     return script;
   }
 
@@ -143,10 +140,6 @@ export class ScriptCache implements ScriptsPort {
     const call = script.call ?? this.#compile(script, reply);
     if (call === null) return;
     this.#runner.scripts.run(call, firstKey, keys, readOnly);
-    const { engine } = call;
-    if (engine.bytes.length > LARGE_BYTES && engine.usedBytes < LARGE_BYTES / 4) {
-      if (!this.#runner.scripts.paused) this.#drop();
-    }
   }
 
   flush(): void {
@@ -154,6 +147,7 @@ export class ScriptCache implements ScriptsPort {
     this.#texts.clear();
     this.#names.clear();
     this.#passing = 0;
+    this.textBytes = 0;
     this.#drop();
   }
 
@@ -165,13 +159,22 @@ export class ScriptCache implements ScriptsPort {
   #compile(script: Script, reply: ReplyWriter): ScriptCall | null {
     // An interpreter with a paused script cannot compile. That script keeps it, and the cache starts a new one.
     if (this.#engine?.paused === true) this.#drop();
-    const engine = (this.#engine ??= this.#runner.scripts.newEngine());
-    const handle = engine.compile(script.source.subarray(script.from), script.sha1);
+    const { scripts } = this.#runner;
+    const engine = (this.#engine ??= scripts.newEngine());
+    let handle: number;
+    try {
+      scripts.limitLoading(this.#host.limits.scriptStallMs);
+      handle = engine.compile(script.source.subarray(script.from), script.sha1);
+    } catch {
+      this.#drop();
+      reply.error(ERRORS.scriptTooComplex);
+      return null;
+    }
     if (handle === 0) {
       reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
       return null;
     }
-    script.call = { engine, handle, flags: script.flags, broke: this.#drop, called: null };
+    script.call = { engine, handle, flags: script.flags, discardEngine: this.#drop, called: null };
     return script.call;
   }
 
@@ -189,7 +192,9 @@ export class ScriptCache implements ScriptsPort {
     }
     if (oldest === null) return;
     this.#scripts.delete(oldest.sha1);
-    oldest.isKept = false;
+    this.textBytes -= oldest.source.length;
+    this.#texts.forget(oldest);
+    this.#names.forget(oldest);
     if (!oldest.asked) this.#passing--;
     if (oldest.call !== null) this.#engine?.forget(oldest.call.handle);
   }

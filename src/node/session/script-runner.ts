@@ -3,19 +3,21 @@
  * the way of a client's command, through the same checks and the same runner. An error after a write keeps the write,
  * as in Redis.
  *
- * One that takes long is paused again and again, so that the member reads, answers heartbeats and takes SCRIPT KILL.
- * Its unit stays open meanwhile: nothing else may touch the keyspace while `paused`. First other commands wait, after
- * `busy-reply-threshold` they are refused. Within EXEC, and below a C function (see `LuaHost.check`), it is not paused.
- * If it is killed then, all that it has done is taken back.
+ * A long script is paused repeatedly, so that the member reads, answers heartbeats and accepts SCRIPT KILL. Its unit
+ * stays open meanwhile: nothing else may touch the keyspace while `paused`. Other commands first wait, and are refused
+ * after `busy-reply-threshold`. A script is not paused within EXEC, or where the interpreter cannot pause it (see
+ * `LuaHost.check`).
+ *
+ * A script that is killed, or ended for exceeding its {@link ScriptBudget}, is rolled back completely.
  */
-import { compareBytes } from '#base/bytes.ts';
+import { compareBytes, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { checkRights, type DeniedAt } from '#node/commands/rights.ts';
 import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#node/lua/engine.ts';
 import { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import {
   CROSS_SLOT,
@@ -25,15 +27,11 @@ import {
   NO_SLOT,
   slotOf,
 } from './checks.ts';
-import type { SessionHost } from './host.ts';
+import type { SessionHost, SessionLimits } from './host.ts';
 import { whyDenied } from './refusals.ts';
 import type { Runner } from './runner.ts';
+import { ScriptBudget } from './script-budget.ts';
 import type { Session } from './session.ts';
-
-/** A script runs for so long before the member looks at what else there is. */
-const SLICE_MS = 25;
-/** The interpreter's memory has 256 MiB. */
-const MOST_REPLY_BYTES = 96 * 1024 * 1024;
 
 /** An interpreter may hold an eighth of `maxmemory`, which it is not a part of, within these bounds; in bytes. */
 const LEAST_LIMIT_BYTES = 8 * 1024 * 1024;
@@ -43,6 +41,14 @@ const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
 const ALLOW_OOM = 1 << SCRIPT_FLAGS.indexOf('allow-oom');
 const NO_CLUSTER = 1 << SCRIPT_FLAGS.indexOf('no-cluster');
 const ALLOW_CROSS_SLOT = 1 << SCRIPT_FLAGS.indexOf('allow-cross-slot-keys');
+
+/** An interpreter whose memory grows beyond this during a run is replaced afterwards. */
+const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
+/** The time is checked after a command with a larger reply. */
+const LARGE_REPLY_BYTES = 64 * 1024;
+
+/** The errors of `writeRefusal`. */
+const OVER_BUDGET = /^-(?:OOM command not allowed: it needs|ERR write exceeds the limit)/;
 
 const MINUS = 0x2d;
 const NO_ERROR = new Uint8Array();
@@ -60,16 +66,22 @@ export interface ScriptCall {
   readonly handle: number;
   /** Bits, see {@link SCRIPT_FLAGS}; null for a script that says nothing of itself. */
   readonly flags: number | null;
-  /** The interpreter broke: it must not be used any more. */
-  readonly broke: () => void;
+  /** The interpreter broke or has grown large: it must not be used any more. */
+  readonly discardEngine: () => void;
   /** The function that runs; null for a script, which remembers nothing. */
   readonly called: { readonly name: string; readonly memory: ScriptMemory } | null;
 }
 
 export class ScriptRunner implements LuaHost {
-  readonly reply = new ReplyWriter(MOST_REPLY_BYTES);
+  readonly reply: ReplyWriter;
   /** Its unit is open, and the member does something else. */
   paused = false;
+  /**
+   * The error of a script that was ended and could not be undone. The keyspace still has its changes, so the runner
+   * must discard the whole unit and reset this to null.
+   */
+  failedRollback: string | null = null;
+  readonly #budget: ScriptBudget;
   readonly #host: SessionHost;
   readonly #runner: Runner;
   readonly #args = new Arguments();
@@ -81,12 +93,16 @@ export class ScriptRunner implements LuaHost {
   /** That of the connection, which what the script selects does not change. */
   #database = 0;
   #outOfMemory = false;
-  #hasWritten = false;
   #mayPause = false;
-  #killed = false;
-  /** When it was first looked at, within a millisecond or so; 0 before that. */
-  #startedMs = 0;
-  #sliceEndsMs = 0;
+  /** A script has left much memory for the garbage collector. */
+  #leftGarbage = false;
+  #engineBytesAtStart = 0;
+  /** The error that the script is being ended with; null while it may continue. */
+  #endedWith: string | null = null;
+  /** Pushes of the commands before it in the same EXEC. */
+  #pushesBefore = 0;
+  /** The state of the keyspace when the script was paused. */
+  readonly #atPause = { awaitedBatch: 0, nowMs: 0, rewinds: 0 };
   #loadingEndsMs = 0;
   /** The last error that it was answered by a command, which has been counted; without the line's end. */
   #lastError = NO_ERROR;
@@ -94,6 +110,8 @@ export class ScriptRunner implements LuaHost {
   constructor(host: SessionHost, runner: Runner) {
     this.#host = host;
     this.#runner = runner;
+    this.reply = new ReplyWriter(Math.min(MOST_LIMIT_BYTES, host.limits.replyBytes));
+    this.#budget = new ScriptBudget(host);
   }
 
   /** What an interpreter may hold, in bytes; it changes with `maxmemory`. */
@@ -107,8 +125,20 @@ export class ScriptRunner implements LuaHost {
     const { lua, node } = this.#host;
     const { program } = lua;
     invariant(program !== null, 'nothing is compiled where there is no interpreter');
+    this.#collectGarbage();
     const { redisVersion: version } = node.engine;
     return new LuaEngine(program, this, { limitBytes: this.limitBytes, version });
+  }
+
+  /** Call on each tick of the member. */
+  ticked(): void {
+    this.#budget.ticked();
+    this.#collectGarbage();
+  }
+
+  #collectGarbage(): void {
+    if (this.#leftGarbage) this.#host.lua.collectGarbage();
+    this.#leftGarbage = false;
   }
 
   /** A script or function runs now. */
@@ -120,7 +150,12 @@ export class ScriptRunner implements LuaHost {
   get isLong(): boolean {
     const { clock, node } = this.#host;
     const thresholdMs = node.settings.number('busy-reply-threshold');
-    return this.paused && clock.monotonicMs() - this.#startedMs >= thresholdMs;
+    return this.paused && clock.monotonicMs() - this.#budget.startedMs >= thresholdMs;
+  }
+
+  /** Commands that touch the keyspace must wait. */
+  get holdsOthers(): boolean {
+    return this.paused ? !this.isLong : this.#budget.awaitsTick;
   }
 
   /**
@@ -148,12 +183,12 @@ export class ScriptRunner implements LuaHost {
       keyspace.awaitedBatch = called.memory.seenBatch;
     }
     this.#outOfMemory = this.#host.outOfMemory;
-    this.#hasWritten = false;
-    this.#killed = false;
+    this.#endedWith = null;
     this.#mayPause = !session.inTransaction;
-    // most scripts are over before anybody asks for the time
-    this.#startedMs = 0;
-    if (this.#mayPause) keyspace.setSavepoint();
+    this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
+    this.#engineBytesAtStart = call.engine.bytes.length;
+    this.#budget.start();
+    keyspace.setSavepoint();
     this.#go(call, args, firstKey, keys);
   }
 
@@ -161,8 +196,23 @@ export class ScriptRunner implements LuaHost {
   resume(): void {
     const call = this.#call;
     if (call === null) return;
-    this.#sliceEndsMs = this.#host.clock.monotonicMs() + SLICE_MS;
+    const { keyspace } = this.#host;
+    const before = this.#atPause;
+    // Committed entries and snapshots may have been applied during the pause.
+    const slotLeft = this.#slot !== NO_SLOT && !this.#host.owns(this.#slot);
+    if (slotLeft || keyspace.rewinds !== before.rewinds) this.end(ERRORS.scriptOutdated);
+    keyspace.awaitedBatch = Math.max(keyspace.awaitedBatch, before.awaitedBatch);
+    // As in Redis, no key expires in the middle of a script.
+    const { nowMs } = keyspace;
+    keyspace.nowMs = before.nowMs;
+    this.#budget.resume();
     this.#go(call, null, 0, 0);
+    keyspace.nowMs = nowMs;
+  }
+
+  /** Ends the paused script with this error when it is next resumed. */
+  end(error: string): void {
+    this.#endedWith ??= error;
   }
 
   /** Ends what is paused, without a reply: what it has done is undone by others. */
@@ -181,15 +231,14 @@ export class ScriptRunner implements LuaHost {
   get current(): RunningScript | null {
     const call = this.#call;
     if (call === null) return null;
-    const forMs = this.#host.clock.monotonicMs() - this.#startedMs;
+    const forMs = this.#host.clock.monotonicMs() - this.#budget.startedMs;
     return { functionName: call.called?.name ?? null, command: this.#runner.pausedArgs, forMs };
   }
 
   kill(kind: 'script' | 'function'): KillOutcome {
     if (this.#call === null) return 'no-script';
-    if (this.#hasWritten && !this.#host.keyspace.mayGoBack) return 'has-written';
     if ((this.#call.called === null) !== (kind === 'script')) return 'other-kind';
-    this.#killed = true;
+    this.end(ERRORS.scriptKilled);
     return 'killed';
   }
 
@@ -203,21 +252,41 @@ export class ScriptRunner implements LuaHost {
       outcome =
         args === null ? engine.resume() : engine.run(handle, args, firstKey, keys, reply.protocol);
     } catch {
-      // the stack ran over, or there was no memory for what cannot do without: scripts can bring that about
-      call.broke();
-      if (this.#killed) this.#takeBack();
-      this.#over();
-      reply.error(ERRORS.scriptBroke);
+      // The stack overflowed, memory ran out, or C code was aborted because it ignored a kill.
+      call.discardEngine();
+      this.#leftGarbage = true;
+      this.#fail(this.#endedWith ?? ERRORS.scriptBroke);
       return;
     }
     this.paused = outcome === 'paused';
-    if (this.paused) return;
-    if (this.#killed) this.#takeBack();
+    if (this.paused) {
+      const { keyspace } = this.#host;
+      this.#atPause.awaitedBatch = keyspace.awaitedBatch;
+      this.#atPause.nowMs = keyspace.nowMs;
+      this.#atPause.rewinds = keyspace.rewinds;
+      return;
+    }
+    this.#releaseMemory(call, outcome);
+    if (this.#endedWith !== null) {
+      // After a kill the interpreter's error also names the script and the line, as in Redis.
+      const isKill = this.#endedWith === ERRORS.scriptKilled;
+      const { bytes, replyStart, replyEnd } = engine;
+      this.#fail(isKill ? text(bytes, replyStart + 1, replyEnd - 2) : this.#endedWith);
+      return;
+    }
     if (this.#repeatsError(engine)) {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
     }
     this.#over();
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
+  }
+
+  /** An interpreter's memory never shrinks. That of functions holds their state, so only a failure discards it. */
+  #releaseMemory({ engine, called, discardEngine }: ScriptCall, outcome: LuaOutcome): void {
+    const hasGrown = engine.bytes.length > Math.max(this.#engineBytesAtStart, LARGE_ENGINE_BYTES);
+    const discards = hasGrown && (called === null || outcome === 'failed');
+    if (discards) discardEngine();
+    if (discards || this.#endedWith === ERRORS.scriptTooLarge) this.#leftGarbage = true;
   }
 
   /** It answers with the error that a command has answered it, or ended by that. */
@@ -227,11 +296,14 @@ export class ScriptRunner implements LuaHost {
     return compareBytes(bytes, replyStart, replyStart + length, this.#lastError, 0, length) === 0;
   }
 
-  #takeBack(): void {
+  /** Rolls the script back and replies with the error. */
+  #fail(error: string): void {
     const { keyspace, pushes } = this.#host;
-    // one that has only read may have come by keys whose time was over
     if (keyspace.mayGoBack) keyspace.goBack();
-    pushes.cancel();
+    else this.failedRollback ??= error;
+    pushes.cancel(this.#pushesBefore);
+    this.#over();
+    this.#runner.reply.error(error);
   }
 
   #over(): void {
@@ -247,8 +319,9 @@ export class ScriptRunner implements LuaHost {
     this.#args.reset(this.reply.bytes);
   }
 
-  /** Why it may not run at all: by what it says of itself. */
+  /** Why the script may not start; null if it may. */
   #refusalOfScript({ flags }: ScriptCall, readOnly: boolean): string | null {
+    if (this.#budget.timeIsUp) return ERRORS.scriptTooLong(this.#host.limits.scriptStallMs);
     if (flags === null) return null;
     if ((flags & NO_CLUSTER) !== 0 && this.#host.clusterMode) return ERRORS.scriptNotInCluster;
     if ((flags & NO_WRITES) !== 0) return null;
@@ -260,16 +333,24 @@ export class ScriptRunner implements LuaHost {
 
   // LuaHost
 
-  call(memory: Uint8Array, ranges: Int32Array, at: number, count: number, protocol: 2 | 3): void {
+  call(
+    memory: Uint8Array,
+    ranges: Int32Array,
+    at: number,
+    count: number,
+    protocol: 2 | 3,
+  ): boolean {
     const { reply } = this;
+    const { pushes } = this.#host;
     const args = this.#argumentsOf(memory, ranges, at, count);
     reply.clear();
     reply.protocol = protocol;
-    const entry = this.#find(args);
+    const entry = this.#endedWith ?? this.#find(args);
     if (typeof entry === 'string') {
       reply.error(entry);
-      return;
+      return this.#endedWith !== null;
     }
+    const pushedBefore = pushes.madeBytes;
     const refusal = this.#refusalOf(entry, args);
     if (refusal === null) {
       this.#runner.callWithin(entry, args, reply);
@@ -278,11 +359,23 @@ export class ScriptRunner implements LuaHost {
       reply.error(refusal);
       this.#host.statistics.countError(errorCode(reply.bytes, 0));
     }
-    if (reply.bytes[0] === MINUS) this.#lastError = reply.bytes.slice(0, reply.length - 2);
-    if (reply.overflowed) {
+    if (reply.bytes[0] === MINUS) {
+      this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
+      // The command itself refused to exceed the limits. Earlier writes are rolled back as if it had exceeded them.
+      if (refusal === null && this.#budget.hasWritten && OVER_BUDGET.test(text(this.#lastError))) {
+        this.end(ERRORS.scriptTooLarge);
+      }
+    }
+    const isLarge = reply.length > LARGE_REPLY_BYTES;
+    if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {
       reply.clear();
       reply.error(ERRORS.replyTooLargeForScript);
     }
+    const pushedBytes = pushes.madeBytes - pushedBefore;
+    if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
+      this.end(ERRORS.scriptTooLarge);
+    }
+    return this.#endedWith !== null || entry.mayTakeLong || isLarge;
   }
 
   mayRun(
@@ -297,23 +390,23 @@ export class ScriptRunner implements LuaHost {
     return checkRights(this.#session.user, entry, args, deniedAt) === null ? 'yes' : 'no';
   }
 
-  /** A library that is loaded now is ended when it takes longer. */
+  /** Limits the compilation, or the loading of a library, that follows. */
   limitLoading(mostMs: number): void {
     this.#loadingEndsMs = this.#host.clock.monotonicMs() + mostMs;
   }
 
   check(): 'go-on' | 'kill' | 'pause' {
-    if (this.#call === null) {
-      return this.#host.clock.monotonicMs() < this.#loadingEndsMs ? 'go-on' : 'kill';
-    }
-    if (this.#killed) return 'kill';
-    if (!this.#mayPause) return 'go-on';
     const nowMs = this.#host.clock.monotonicMs();
-    if (this.#startedMs === 0) {
-      this.#startedMs = nowMs;
-      this.#sliceEndsMs = nowMs + SLICE_MS;
-    }
-    return nowMs >= this.#sliceEndsMs ? 'pause' : 'go-on';
+    if (!this.running) return this.#checkLoading(nowMs);
+    if (this.#endedWith !== null) return 'kill';
+    const answer = this.#budget.checkTime(nowMs, this.#mayPause);
+    if (answer === 'kill') this.end(ERRORS.scriptTooLong(this.#host.limits.scriptStallMs));
+    return answer;
+  }
+
+  #checkLoading(nowMs: number): 'go-on' | 'kill' {
+    if (this.#loadingEndsMs === Number.POSITIVE_INFINITY) return 'go-on';
+    return this.#budget.allowsMore(nowMs) && nowMs < this.#loadingEndsMs ? 'go-on' : 'kill';
   }
 
   log(level: number, text: string): void {
@@ -353,6 +446,8 @@ export class ScriptRunner implements LuaHost {
     if (keyBytesInEffects(entry, args) > this.#host.limits.queryBufferBytes) {
       return ERRORS.tooManyForKey;
     }
+    const tooLarge = refusalOfSize(args, this.#host.limits);
+    if (tooLarge !== null) return tooLarge;
     const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
     if (refusal !== null || !entry.hasKeys) return refusal;
     if (namesKeptKey(entry, args)) return ERRORS.keptName;
@@ -374,7 +469,6 @@ export class ScriptRunner implements LuaHost {
     if (entry.denyOom && this.#outOfMemory && (flags & ALLOW_OOM) === 0) {
       return this.#host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory;
     }
-    this.#hasWritten = true;
     return null;
   }
 
@@ -389,4 +483,18 @@ export class ScriptRunner implements LuaHost {
     this.#slot = slot;
     return null;
   }
+}
+
+/** A script can build a command that a client could not send, for example by passing one large string many times. */
+function refusalOfSize(
+  args: Arguments,
+  { bulkBytes, queryBufferBytes }: SessionLimits,
+): string | null {
+  let totalBytes = 0;
+  for (let i = 1; i < args.count; i++) {
+    const length = args.length(i);
+    if (length > bulkBytes) return MEMORY_ERRORS.string(bulkBytes);
+    totalBytes += length;
+  }
+  return totalBytes > queryBufferBytes ? ERRORS.commandTooLargeForScript : null;
 }

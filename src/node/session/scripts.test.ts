@@ -215,15 +215,26 @@ test('what a killed script has written stays a hazard until its batch, which is 
   expect(reader.connection.take()).toBe('$-1\r\n');
 });
 
-test('a script cannot be killed when it has changed too much for going back', () => {
+test('a step-down abandons a paused script and closes its connection', () => {
   const host = slowHost();
-  const [writer, other] = [host.connect(), host.connect()];
-  writer.send('HSET', 'h', 'f', 'x'.repeat(5000));
-  writer.send('EVAL', "redis.call('HSET', KEYS[1], 'f', 1) while true do end", 1, 'h');
-  expect(other.send('SCRIPT', 'KILL')).toMatch(/^-UNKILLABLE/);
+  const writer = host.connect();
+  writer.send('EVAL', "redis.call('SET', KEYS[1], 1) while true do end", 1, 'k');
   host.runner.abandonScript();
   expect(writer.connection.state).toBe('destroyed');
   expect(host.runner.scripts.paused).toBe(false);
+});
+
+test('error codes from scripts are counted without control characters or separators', () => {
+  const host = new TestHost();
+  host.connect().send('EVAL', "return {err = '\\27[2J\\155:#\"=,X text'}", 0);
+  expect([...host.statistics.errors]).toEqual([['__2J______X', 1]]);
+});
+
+test('a script cannot call a command that is larger than a client may send', () => {
+  const script = "local s = ('x'):rep(6e5) return redis.call('RPUSH', KEYS[1], s, s)";
+  expect(new TestHost().connect().send('EVAL', script, 1, 'k')).toMatch(
+    /^-ERR The command exceeds/,
+  );
 });
 
 test('a test suite may let scripts call DEBUG, and nothing else that they may not', () => {

@@ -48,6 +48,13 @@ export class Unit {
     return awaited;
   }
 
+  /** Drops the unit's effects and pushes. The host then reloads the keyspace, which still has the changes. */
+  discard(): void {
+    this.#keyspace.effects.length = this.#effectsBefore;
+    this.#host.pushes.cancel(0);
+    this.#host.reloadKeyspace();
+  }
+
   /** What others learn by the unit's pushes waits like its reply, and for what its connection wrote before (W10). */
   #decidePushes({ lastWrite }: Session, awaited: number): void {
     const { pushes, waitsForCommit } = this.#host;

@@ -70,6 +70,7 @@ export class Waker {
   /** The command of this connection will not be asked any more. */
   forget(session: Session): void {
     this.#keyLines.delete(session);
+    this.#interrupted.delete(session);
     this.#host.awaitNoWake(session);
     session.unblocked();
   }
@@ -106,14 +107,14 @@ export class Waker {
    * that runs has replied. False when it waits for none.
    */
   interrupt(session: Session, error: string | null): boolean {
-    if (!session.blocked || this.#interrupted.has(session)) return false;
+    if (session.blockedCommand === null || this.#interrupted.has(session)) return false;
     this.#interrupted.set(session, error);
     return true;
   }
 
-  /** The command that runs has interrupted others. */
+  /** Interrupted commands can be ended now. Each is a unit, so they wait for the end of a paused script. */
   get hasInterrupted(): boolean {
-    return this.#interrupted.size > 0;
+    return this.#interrupted.size > 0 && !this.#runner.scripts.paused;
   }
 
   /** @param within a unit that is not over */

@@ -72,6 +72,7 @@ export function memberOptionsOf(
       pushes: PUSH_LIMITS,
       mostUnreadBytes: Number.POSITIVE_INFINITY,
       subscriptionBytes: options.maxSubscriptionBytes,
+      scriptStallMs: options.maxStallMs / 2,
     },
   };
 }

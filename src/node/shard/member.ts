@@ -16,6 +16,7 @@ import type { UserTable } from '#node/acl/users.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { EntryApplier, type EntryApplierEvents, durableLog } from './entry-applier.ts';
 import { FormatEntries } from './format-level.ts';
 import { Batches } from './batches.ts';
@@ -381,7 +382,8 @@ export class Member {
   }
 
   get ahead(): boolean {
-    return this.batches.inFlightCount > 0 || this.keyspace.effects.length > 0;
+    const { batches, keyspace, role } = this;
+    return batches.inFlightCount > 0 || keyspace.effects.length > 0 || role.keyspaceIsInvalid;
   }
 
   get proposing(): boolean {
@@ -480,8 +482,14 @@ export class Member {
 
   /** True when there is more to apply than one turn may take. */
   #applySlices(): boolean {
-    // a replica's script sees one moment
-    if (this.state !== 'primary' && this.host.runner.scripts.paused) return false;
+    const { scripts } = this.host.runner;
+    if (this.state !== 'primary' && scripts.paused) {
+      // A replica applies nothing during a script, which must not block an election or pile up entries.
+      const backlogBytes = this.raft.cachedBytes - this.#options.raft.maxCachedBytes;
+      const backlog = backlogBytes > this.host.limits.writeBytes;
+      if (this.raft.role === 'leader' || backlog) scripts.end(ERRORS.scriptOutdated);
+      return false;
+    }
     let more = this.applier.run();
     for (let slices = 3; more && slices > 0; slices--) more = this.applier.run();
     this.lags.look();

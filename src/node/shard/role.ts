@@ -16,6 +16,8 @@ export class Role {
   state: ServingState = 'replica';
   /** The keyspace is to be, or is being, rebuilt because {@link reload} was asked to: no reply leaves. */
   reloading = false;
+  /** The keyspace has changes that are in no batch and could not be undone; a rebuild ends this. */
+  keyspaceIsInvalid = false;
   /** Terms in which another member was seen to lead, or this one led. */
   leaderChanges = 0;
   readonly #member: Member;
@@ -78,10 +80,19 @@ export class Role {
     this.#ports.wake();
   }
 
+  /** See `SessionHost.reloadKeyspace`. Earlier units are committed first, as for {@link reload}. */
+  discardKeyspace(): void {
+    this.keyspaceIsInvalid = true;
+    this.#follow();
+    this.#member.snapshots.abandon('the keyspace is reloaded');
+    this.reload();
+  }
+
   /** W6: what was executed here is not what the log holds: the keyspace is read anew. */
   rebuild(): void {
     const { snapshots, applier } = this.#member;
     snapshots.abandon('the keyspace is read anew');
+    this.keyspaceIsInvalid = false;
     applier.rebuild(this.#checkpoints.restore());
     this.#ports.events.keyspaceRebuilding(applier.committedIndex);
   }
@@ -141,8 +152,9 @@ export class Role {
   }
 
   #reloadIfDrained(): void {
-    const { batches, applier, ahead } = this.#member;
-    if (this.state !== 'primary' || ahead || batches.awaited || !applier.caughtUp) return;
+    const { batches, applier, keyspace } = this.#member;
+    const drained = batches.inFlightCount === 0 && keyspace.effects.length === 0;
+    if (this.state !== 'primary' || !drained || batches.awaited || !applier.caughtUp) return;
     this.#follow();
     this.#setState('pending');
     this.rebuild();
@@ -159,7 +171,9 @@ export class Role {
     this.#setState('replica');
     snapshots.abandon('this member is no longer the primary');
     host.steppedDown();
-    if (unproposed && !keyspace.undo(batches.openNumber - 1)) this.rebuild();
+    if (this.keyspaceIsInvalid || (unproposed && !keyspace.undo(batches.openNumber - 1))) {
+      this.rebuild();
+    }
   }
 
   /** The keyspace records nothing from now on. */

@@ -209,6 +209,7 @@ export class ServingHost implements SessionHost, Clients {
 
   /** Looks, once a tick, at what is judged and shown by more than the present. */
   measure(nowMs: number): void {
+    this.runner.scripts.ticked();
     this.pushes.tick(nowMs);
     this.forwarded.tick(nowMs);
     this.#measureDisks();
@@ -267,8 +268,7 @@ export class ServingHost implements SessionHost, Clients {
       if (this.moveWaiters.holds(session, entry, slot, changes)) return PARK;
     }
     let refusal = this.#judge(slot, write, session);
-    const { scripts } = this.runner;
-    const waits = this.pause.holds(changes, this.turnMs) || (scripts.paused && !scripts.isLong);
+    const waits = this.pause.holds(changes, this.turnMs) || this.runner.scripts.holdsOthers;
     if (refusal === null && waits) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
@@ -298,6 +298,10 @@ export class ServingHost implements SessionHost, Clients {
 
   scriptPaused(): void {
     this.#ports.wake();
+  }
+
+  reloadKeyspace(): void {
+    this.#member.role.discardKeyspace();
   }
 
   beginUnit(): void {
@@ -478,8 +482,7 @@ export class ServingHost implements SessionHost, Clients {
   /** Commands would still be parked. */
   #mustPark(): boolean {
     const member = this.#member;
-    const { scripts } = this.runner;
-    if (this.pause.isOn(this.turnMs) || (scripts.paused && !scripts.isLong)) return true;
+    if (this.pause.isOn(this.turnMs) || this.runner.scripts.holdsOthers) return true;
     const { lossBound } = this;
     if (member.state === 'primary') {
       if (member.parking || lossBound === null || lossBound.stuck) return member.parking;

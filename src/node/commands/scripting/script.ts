@@ -33,7 +33,7 @@ function runKill({ reply, node }: CommandContext): void {
 export function answerKill(reply: ReplyWriter, outcome: KillOutcome, otherKind: string): void {
   if (outcome === 'killed') reply.ok();
   else if (outcome === 'no-script') reply.error(ERRORS.noScriptRuns);
-  else reply.error(outcome === 'has-written' ? ERRORS.scriptHasWritten : otherKind);
+  else reply.error(otherKind);
 }
 
 const load: CommandSpec = {

@@ -4,7 +4,7 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 
 /** What SCRIPT KILL and FUNCTION KILL could do; `other-kind`: it takes the other one of them. */
-export type KillOutcome = 'killed' | 'no-script' | 'has-written' | 'other-kind';
+export type KillOutcome = 'killed' | 'no-script' | 'other-kind';
 
 /** A script or function that runs and is paused. */
 export interface RunningScript {

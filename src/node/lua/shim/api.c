@@ -9,8 +9,8 @@
 #include "lstate.h"
 #include "shim.h"
 
-/* A command counts as so many instructions until the host is asked again whether the script may go on. */
-#define COMMAND_INSTRUCTIONS 5000
+/* The host is asked after at most 20 commands whether the script may continue. */
+#define COMMAND_STEPS (CHECK_STEPS / 20)
 
 Run current;
 
@@ -75,8 +75,7 @@ static int run_command(lua_State *L, int raising) {
   int count = lua_gettop(L);
   const Range *arguments = collect(L, count);
   if (!arguments) return raising ? lua_error(L) : 1;
-  host_call(count, arguments, current.protocol);
-  L->hookcount = L->hookcount > COMMAND_INSTRUCTIONS ? L->hookcount - COMMAND_INSTRUCTIONS : 1;
+  spend(host_call(count, arguments, current.protocol) ? CHECK_STEPS : COMMAND_STEPS);
   int failed = *border.bytes == '-';
   lua_settop(L, 0);
   push_reply(L);
@@ -92,6 +91,7 @@ static int api_acl_check_cmd(lua_State *L) {
   const Range *arguments = collect(L, count);
   if (!arguments) return lua_error(L);
   int answer = host_may_run(count, arguments);
+  spend(COMMAND_STEPS);
   if (answer < 0) return fail(L, "Invalid command passed to redis.acl_check_cmd()");
   lua_pushboolean(L, answer);
   return 1;
@@ -189,6 +189,7 @@ static int api_log(lua_State *L) {
   size_t length;
   const char *bytes = lua_tolstring(L, -1, &length);
   host_log(level, bytes, length);
+  spend(COMMAND_STEPS);
   return 0;
 }
 
@@ -361,6 +362,10 @@ void push_api(lua_State *L) {
                                        {"sha1hex", api_sha1hex},
                                        {"register_function", api_register_function},
                                        {"base_pcall", base_pcall},
+                                       {"xpcall", base_xpcall},
+                                       {"resume", coroutine_resume},
+                                       {"wrap", coroutine_wrap},
+                                       {"status", coroutine_status},
                                        {"yield", coroutine_yield},
                                        {"running", coroutine_running},
                                        {"random", math_random},

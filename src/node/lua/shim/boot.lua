@@ -43,7 +43,8 @@ for _, name in ipairs({ 'call', 'pcall', 'acl_check_cmd', 'status_reply', 'error
   shared[name] = native[name]
 end
 
-pcall = native.base_pcall
+pcall, xpcall = native.base_pcall, native.xpcall
+coroutine.resume, coroutine.wrap, coroutine.status = native.resume, native.wrap, native.status
 coroutine.yield, coroutine.running = native.yield, native.running
 math.random, math.randomseed = native.random, native.randomseed
 for _, name in ipairs({ 'debug', 'dofile', 'loadfile', 'print', 'newproxy', 'setfenv', 'getfenv' }) do _G[name] = nil end

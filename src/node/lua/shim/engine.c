@@ -106,6 +106,7 @@ static void *allocate(void *unused, void *block, size_t old, size_t size) {
     return NULL;
   }
   if (size > old) {
+    spend((int)(size >> 5));
     if (heap_used + (size - old) > pressure) collect_soon();
     if (heap_used + (size - old) > allowed) return NULL;
   }
@@ -276,6 +277,7 @@ static int proceed(int arguments) {
   lua_State *L = running;
   int status = advance(arguments);
   if (status == LUA_YIELD) return PAUSED;
+  size_t most_reply_bytes = allowed;
   allowed = SIZE_MAX;
   int protocol = current.protocol;
   current = (Run){0};
@@ -284,7 +286,7 @@ static int proceed(int arguments) {
     push_error(L, "Script killed by user with SCRIPT KILL...");
     status = LUA_ERRRUN;
   }
-  begin_reply(running_protocol, heap_limit * 2);
+  begin_reply(running_protocol, most_reply_bytes);
   if (status == 0) {
     lua_settop(L, 1);
     put_value(L, protocol);

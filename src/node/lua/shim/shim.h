@@ -21,8 +21,9 @@ typedef struct {
 
 /* ---- what the host does (engine.ts says more) ---- */
 
-/* Runs a command. Its reply is in the border's buffer afterwards, with a zero behind it. */
-IMPORT(call) void host_call(int count, const Range *arguments, int protocol);
+/* Runs a command. Its reply is in the border's buffer afterwards, with a zero behind it. Returns 1 if the host wants to be
+ * asked at once whether to continue. */
+IMPORT(call) int host_call(int count, const Range *arguments, int protocol);
 /* 0 no, 1 yes, -1 no such command. */
 IMPORT(mayRun) int host_may_run(int count, const Range *arguments);
 /* One of the three below. */
@@ -95,10 +96,12 @@ void ask_first(void);
 void leave(int status);
 /* Forgets what was paused. */
 void drop_threads(void);
-/* Each step of a function of C that may take long. `bytes` is what it holds beside Lua's heap. */
-void work(lua_State *L, size_t bytes);
 
 int base_pcall(lua_State *L);
+int base_xpcall(lua_State *L);
+int coroutine_resume(lua_State *L);
+int coroutine_wrap(lua_State *L);
+int coroutine_status(lua_State *L);
 int coroutine_yield(lua_State *L);
 int coroutine_running(lua_State *L);
 

@@ -202,6 +202,7 @@ static int has_names(lua_State *L) {
 
 void put_value(lua_State *L, int protocol) {
   size_t length;
+  spend(1);
   if (too_long) {
     /* the rest is not looked at: there may be no end of it */
   } else if (lua_gettop(L) > DEEPEST_REPLY || !lua_checkstack(L, 6)) {

@@ -9,7 +9,7 @@ import { isAccessError } from '#node/acl/access-string.ts';
 import { AclLog } from '#node/acl/log.ts';
 import { sha256 } from '#node/acl/sha256.ts';
 import { type UserDefinition, UserTable } from '#node/acl/users.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
+import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ClientFilter, ClusterShard, NodePort, TestPort } from '#node/commands/node-port.ts';
 import { renderInfo } from '#node/commands/server/info.ts';
 import type { InfoData } from '#node/commands/server/info-data.ts';
@@ -165,6 +165,7 @@ export class TestHost implements SessionHost {
     pushes: PUSH_LIMITS,
     mostUnreadBytes: Number.POSITIVE_INFINITY,
     subscriptionBytes: 1 << 20,
+    scriptStallMs: 2500,
   };
   engine: EngineIdentity = engineOf('redis', '7.2');
   readonly statistics = new CommandStatistics(commands.size);
@@ -202,6 +203,8 @@ export class TestHost implements SessionHost {
   /** Other members that have everything on disk. */
   replicas = 0;
   readonly units: number[] = [];
+  /** Calls of {@link reloadKeyspace}; this host has no log to reload from. */
+  reloads = 0;
   #inUnit = false;
   /** Those that others' units have answered: their turn ends with that of the connection that runs. */
   readonly #answered: Session[] = [];
@@ -235,7 +238,9 @@ export class TestHost implements SessionHost {
     return open ? this.keyspace.openBatch : this.keyspace.openBatch - 1;
   }
 
-  route(slot: number): Refusal | null {
+  route(slot: number, _write: boolean, _session: Session, entry: CommandEntry): Refusal | null {
+    const { scripts } = this.runner;
+    if (scripts.paused && !scripts.isLong && !entry.isAboutChannels) return { kind: 'park' };
     return this.refusals.get(slot) ?? null;
   }
 
@@ -259,11 +264,16 @@ export class TestHost implements SessionHost {
     this.#inUnit = false;
   }
 
+  reloadKeyspace(): void {
+    this.reloads++;
+  }
+
   get turnMs(): number {
     return this.nowMs;
   }
 
   beginUnit(): void {
+    invariant(!this.runner.scripts.paused, 'no unit starts while a script is paused');
     this.#inUnit = true;
     this.keyspace.nowMs = this.nowMs;
     this.keyspace.beginCommand();
@@ -291,6 +301,7 @@ export class TestHost implements SessionHost {
     const index = this.durable ? LEAVES_AT_ONCE : this.keyspace.openBatch;
     for (const one of this.#answered.splice(0)) one.release(index);
     this.replies.clear();
+    this.runner.scripts.ticked();
     this.caches.broadcast();
     this.pushes.release(index);
   }

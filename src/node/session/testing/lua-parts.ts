@@ -4,5 +4,10 @@ import { program } from '#node/lua/testing/program.ts';
 import type { LuaParts } from '#node/session/host.ts';
 
 export function luaParts(said: (level: number, text: string) => void): LuaParts {
-  return { program, sha1: (bytes) => hash('sha1', bytes), log: said };
+  return {
+    program,
+    collectGarbage: () => undefined,
+    sha1: (bytes) => hash('sha1', bytes),
+    log: said,
+  };
 }

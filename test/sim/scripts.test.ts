@@ -1,0 +1,75 @@
+/** Long scripts in a whole shard. */
+import { expect, test } from 'vitest';
+import { ask, pass } from './ask.ts';
+import type { ReplyError } from './client.ts';
+import type { SimMember } from './member.ts';
+import { SimShard } from './shard.ts';
+
+/** Overwrites a field that is too long for the undo log, and never ends. */
+const NOT_UNDOABLE = "redis.call('HSET', KEYS[1], 'f', 'never') while true do end";
+const LONG_VALUE = 'x'.repeat(5000);
+
+/** Makes the member's clock advance while a script reads it, and returns its script runner. */
+function slowScriptsOf({ member, clock }: SimMember) {
+  if (member === null) throw new Error('the member is not running');
+  const { scripts } = member.host.runner;
+  let aheadMs = 0;
+  const monotonicMs = clock.monotonicMs.bind(clock);
+  clock.monotonicMs = () => monotonicMs() + (scripts.running ? (aheadMs += 10) : 0);
+  return scripts;
+}
+
+/** A shard whose primary has paused {@link NOT_UNDOABLE}, just after another client's write. */
+function pausedShard() {
+  const shard = new SimShard({ seed: 81 });
+  const primary = shard.ready();
+  const scripts = slowScriptsOf(primary);
+  const [client, other, writer] = [1, 2, 3].map(() => shard.connect(primary));
+  ask(shard, client, 'HSET', 'h', 'f', LONG_VALUE);
+  writer.command('SET', 'k', 'kept');
+  client.command('EVAL', NOT_UNDOABLE, '1', 'h');
+  expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+  return { shard, primary, client, other };
+}
+
+test('the primary reloads its keyspace after a kill that it cannot undo, and keeps earlier writes', () => {
+  const { shard, primary, client, other } = pausedShard();
+  expect(ask(shard, other, 'SCRIPT', 'KILL')).toBe('OK');
+  expect(ask(shard, other, 'HGET', 'h', 'f')).toBe(LONG_VALUE);
+  expect(ask(shard, other, 'GET', 'k')).toBe('kept');
+  expect((client.replies.at(-1) as ReplyError).line).toMatch(/killed/);
+  expect(shard.ready()).toBe(primary);
+});
+
+test('a primary that steps down before that reload still drops the changes of the script', () => {
+  const { shard, primary, other } = pausedShard();
+  shard.network.isolate(
+    primary.id,
+    shard.members.map(({ id }) => id),
+  );
+  other.command('SCRIPT', 'KILL');
+  pass(shard, 3000);
+  shard.network.heal();
+  const next = shard.ready();
+  pass(shard, 2000);
+  expect(primary.digest()).toEqual(next.digest());
+});
+
+test('a replica that is elected ends its paused script and serves', () => {
+  const shard = new SimShard({ seed: 82 });
+  const primary = shard.ready();
+  shard.world.runUntil(shard.world.nowMs + 500);
+  const replicas = shard.members.filter((one) => one !== primary && one.kind === 'data');
+  const clients = replicas.map((replica) => {
+    const scripts = slowScriptsOf(replica);
+    const client = shard.connect(replica);
+    ask(shard, client, 'READONLY');
+    client.command('EVAL_RO', 'while true do end', '0');
+    expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
+    return client;
+  });
+  shard.crash(primary);
+  const elected = replicas.indexOf(shard.ready());
+  shard.world.runUntil(shard.world.nowMs + 100);
+  expect((clients[elected].replies.at(-1) as ReplyError).line).toMatch(/^TRYAGAIN Script ended/);
+});
