@@ -58,6 +58,7 @@ export class Places {
     const { events } = this.#store;
     // it is no new key to anybody
     events.replacing = events.classes !== 0 && !this.known;
+    this.#store.admitted.addName(NAME);
     this.#strings.set(NAME, 0, NAME.length, places, 0, places.length, STRING_RAW, 0);
     this.#store.watches.manyChanged();
   }

@@ -120,3 +120,12 @@ test('a command with very many keys finds each of them, in any order', () => {
   expect(client.send('BITOP', 'OR', 'result', ...keys)).toBe(':1\r\n');
   expect(client.send('DEL', '', ...keys)).toBe(':5000\r\n');
 });
+
+test('FLUSHALL and FLUSHDB keep the order of swapped databases, which is no key of theirs', () => {
+  const { admin } = standalone();
+  for (const flush of ['FLUSHALL', 'FLUSHDB']) {
+    admin('SWAPDB 0 1');
+    admin('SET k v');
+    expect([admin(flush), admin('DBSIZE')]).toEqual(['+OK\r\n', ':0\r\n']);
+  }
+});
