@@ -38,6 +38,10 @@ export function eventLine(event: ClusterEvent): string | null {
       return 'shards and members are as asked for';
     case 'disk-gone':
       return `the data directory of ${event.name} is gone; it starts again with an empty one`;
+    case 'stuck':
+      return `${event.name} is stuck: it failed its liveness probe`;
+    case 'damaged':
+      return `${event.member} has damaged data (${event.code}); the data is kept in ${event.keptIn}, and the member is rebuilt from the others`;
     case 'membership':
       return `${event.member || event.memberId} ${MEMBERSHIP[event.change]}`;
     case 'exited': {
@@ -60,7 +64,7 @@ export async function memberLines(cluster: LocalCluster): Promise<string[]> {
   return await Promise.all(
     members.map(async ({ name, kind, ports }) => {
       const status = await cluster.statusOf(name).catch(() => null);
-      const role = status?.role ?? 'not answering';
+      const role = status?.damage ? 'damaged' : (status?.role ?? 'not answering');
       const address = kind === 'data' ? `127.0.0.1:${ports.client}` : '';
       return `${name.padEnd(width)}  ${role.padEnd(8)}  ${address}`.trimEnd();
     }),

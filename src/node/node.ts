@@ -24,7 +24,8 @@ import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import type { Options } from '#node/config/options.ts';
-import { type Identity, openIdentity } from '#node/log/identity.ts';
+import { isDamage, LogCorruptionError } from '#node/log/errors.ts';
+import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
 import type { Log } from '#node/log/log.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
@@ -71,12 +72,14 @@ export type Fatal = (error: unknown, what: string) => never;
 export class Node implements NodeFacts {
   readonly name: string;
   readonly memberId: string;
+  readonly clusterId: string;
   readonly shard: string;
   readonly kind: 'data' | 'log';
   readonly version: string;
   readonly maxmemoryBytes: number;
   readonly handOverTimeoutMs: number;
   member: Member | null = null;
+  damage: NodeFacts['damage'] = null;
   readonly #options: Options;
   readonly #logger: Logger;
   readonly #fatal: Fatal;
@@ -84,7 +87,6 @@ export class Node implements NodeFacts {
   readonly #identity: Identity<BootstrapRecord, PeerHint>;
   readonly #clientTls: TlsFiles | null;
   readonly #peerTls: TlsFiles | null;
-  readonly #clusterId: string;
   readonly #neighbours: Neighbours;
   readonly #admin: AdminServer;
   readonly #probes: ProbeServer;
@@ -114,13 +116,14 @@ export class Node implements NodeFacts {
       persisted: (seq) => this.member?.persisted(seq),
       failed: (error) => fatal(error, 'a write to the log failed'),
     });
-    this.#identity = openIdentity<BootstrapRecord, PeerHint>(options.dataDir);
+    this.#identity = openIdentityOrDamage<BootstrapRecord, PeerHint>(options.dataDir);
     this.memberId = this.#identity.memberId;
+    if (this.#identity.damage !== null) this.#reportDamage(this.#identity.damage);
     this.#clientTls = this.#tlsFiles(options.clientTlsDir);
     this.#peerTls = this.#tlsFiles(options.peerTlsDir);
     const peerTls = this.#peerTls;
     const ownCluster = peerTls === null ? '' : clusterIdOf(peerTls.current.cert);
-    this.#clusterId = this.record?.clusterId ?? ownCluster;
+    this.clusterId = this.record?.clusterId ?? ownCluster;
     this.#neighbours = new Neighbours({
       self: this.#self(),
       options,
@@ -138,7 +141,7 @@ export class Node implements NodeFacts {
       {
         host: options.adminHost,
         port: options.adminPort,
-        clusterId: this.#clusterId,
+        clusterId: this.clusterId,
         tls: this.#peerTls,
       },
       new MemberAdmin(this),
@@ -148,7 +151,7 @@ export class Node implements NodeFacts {
       : new Seeds({
           storage: this.#storage.seedOptions,
           memberId: this.memberId,
-          clusterId: this.#clusterId,
+          clusterId: this.clusterId,
           shard: this.shard,
         });
     const metrics = new Metrics(
@@ -278,9 +281,19 @@ export class Node implements NodeFacts {
     const { record } = this;
     await this.#admin.listen();
     this.#logger.info({ memberId: this.memberId, formed: record !== null }, 'node started');
-    if (record !== null) {
+    if (record === null) return;
+    try {
       await this.#startMember(record, await this.#storage.reopen(this.#isSeeded(record)));
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.#reportDamage(error);
     }
+  }
+
+  /** The process stays up without a member, so that the operator can see the damage and decide on a rebuild. */
+  #reportDamage({ code, message }: Error & { readonly code: string }): void {
+    this.damage = { code, message };
+    this.#logger.error({ code, reason: message }, 'the data of this member is damaged');
   }
 
   /** SIGTERM: hand over, say goodbye by redirects, close, sync. */
@@ -390,7 +403,7 @@ export class Node implements NodeFacts {
     try {
       this.member?.receive(from, frameType, payload);
     } catch (error) {
-      if (error instanceof InvariantError) throw error;
+      if (error instanceof InvariantError || error instanceof LogCorruptionError) throw error;
       this.#logger.error(
         { memberId: from, frameType, reason: (error as Error).message },
         'bad frame',
@@ -406,6 +419,7 @@ export class Node implements NodeFacts {
   #readiness(): { ready: boolean; reason: string } {
     const { member } = this;
     if (this.#stopping) return { ready: false, reason: 'stopping' };
+    if (this.damage !== null) return { ready: false, reason: `damaged data: ${this.damage.code}` };
     if (member === null) return { ready: false, reason: 'belongs to no shard yet' };
     if (!member.raft.membership.voters.includes(this.memberId)) {
       return { ready: false, reason: 'not a voter' };
@@ -420,7 +434,7 @@ export class Node implements NodeFacts {
   #self(): PeerIdentity {
     const options = this.#options;
     return {
-      clusterId: this.#clusterId,
+      clusterId: this.clusterId,
       shard: this.shard,
       memberId: this.memberId,
       name: this.name,

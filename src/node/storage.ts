@@ -4,7 +4,7 @@
  *
  * Invariant: log and snapshots are opened only while the identity beside them is locked by this process.
  */
-import { existsSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, readdirSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
@@ -18,11 +18,13 @@ import { KeyFile } from '#node/log/key-file.ts';
 import type { Log } from '#node/log/log.ts';
 import { openLog, reserveFor } from '#node/log/open.ts';
 import {
+  isTemporarySnapshot,
   moveSnapshots,
   openSnapshots,
   type SnapshotDirectory,
   type SnapshotOptions,
 } from '#node/log/snapshot-files.ts';
+import { snapshotOf } from '#node/log/snapshot-format.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
 import { newestSnapshot } from '#node/shard/restore.ts';
@@ -36,7 +38,7 @@ class LogLostError extends Error {
   constructor(what: string) {
     super(
       `this disk belongs to a shard, but ${what} is missing: what this member acknowledged is lost, and it` +
-        ' must not vote again under its memberId. Empty the whole data directory to make it a new member.',
+        ' must not vote again under its memberId. While the other voters are a healthy majority, it is rebuilt automatically.',
     );
   }
 }
@@ -134,7 +136,12 @@ export class Storage {
 
   /** Removes what was brought and is not wanted. */
   dropSeed(): void {
-    rmSync(this.seedOptions.directory, { recursive: true, force: true });
+    const { directory } = this.seedOptions;
+    if (!existsSync(directory)) return;
+    const names = readdirSync(directory);
+    const own = names.filter((name) => snapshotOf(name) !== null || isTemporarySnapshot(name));
+    for (const name of own) rmSync(join(directory, name));
+    if (own.length === names.length) rmdirSync(directory);
   }
 
   /** The disk was just given a shard that begins with what was brought: the log, empty until now, begins after it. */

@@ -33,8 +33,6 @@ interface Running {
   status(): Promise<MemberStatus>;
   ask(method: string, path: string, body?: string | Uint8Array): Promise<Record<string, unknown>>;
   kill(): Promise<unknown>;
-  /** Resolves with the code of the error that ended it. */
-  readonly ended: Promise<string>;
 }
 
 async function freePort(): Promise<number> {
@@ -82,8 +80,7 @@ async function run(name: string): Promise<Running> {
   };
   const status = async (): Promise<MemberStatus> =>
     (await ask('GET', '/v1/status')) as unknown as MemberStatus;
-  const ended = exited.then(() => lines.join('\n'));
-  return { status, ask, kill, ended };
+  return { status, ask, kill };
 }
 
 async function expectPrimary(member: Running): Promise<void> {
@@ -171,5 +168,7 @@ test('each step of forming can be the last before a kill', async () => {
   cpSync(join(parent, 'held'), join(parent, 'lost'), { recursive: true });
   rmSync(join(parent, 'lost', 'seed'), { recursive: true });
   for (const step of ['log', 'record'] as const) await steps[step](join(parent, 'lost'));
-  expect(await (await run('lost')).ended).toContain('LOG_LOST');
+  const lost = await run('lost');
+  const damage = async () => (await lost.status()).damage?.code;
+  await expect.poll(damage, { timeout: 60_000 }).toBe('LOG_LOST');
 }, 300_000);

@@ -22,6 +22,7 @@ const STATUS: MemberStatus = {
   version: '0.1.0',
   formed: true,
   record: null,
+  damage: null,
   disk: { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 2 },
   role: 'primary',
   ready: true,

@@ -160,7 +160,7 @@ export function setAsideBody(json: unknown): Body<SetAsideRequest> {
   const body = new Fields(json, '', problems);
   const request: SetAsideRequest = {
     memberId: body.text('memberId', ID, ID_RULE),
-    reason: body.word('reason', ['removed', 'lost-log']),
+    reason: body.word('reason', ['removed', 'lost-log', 'damaged']),
     configIndex: body.number('configIndex', 0, Number.MAX_SAFE_INTEGER),
     term: body.number('term', 0, Number.MAX_SAFE_INTEGER),
   };

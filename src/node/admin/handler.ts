@@ -22,6 +22,8 @@ export interface MemberStatus {
   readonly formed: boolean;
   /** What it keeps of that for life; null before. */
   readonly record: BootstrapRecord | null;
+  /** The member cannot open its data. It neither votes nor serves until it is told to set the data aside. */
+  readonly damage: { readonly code: string; readonly message: string } | null;
   readonly disk: {
     /** This disk has ever belonged to a shard, even if its log was set aside since. */
     readonly everFormed: boolean;
@@ -162,11 +164,12 @@ export interface MembershipRequest {
 /**
  * POST /v1/set-aside: this member is to give its memberId up and start again with an empty disk. `removed`: the
  * committed configuration at `configIndex` names it no more. A leader stops sending to whom it removes, so a
- * member cannot read that in its own log. `lost-log`: see {@link FollowerStatus.lostLog}.
+ * member cannot read that in its own log. `lost-log`: see {@link FollowerStatus.lostLog}. `damaged`: see
+ * {@link MemberStatus.damage}.
  */
 export interface SetAsideRequest {
   readonly memberId: string;
-  readonly reason: 'removed' | 'lost-log';
+  readonly reason: 'removed' | 'lost-log' | 'damaged';
   readonly configIndex: number;
   readonly term: number;
 }

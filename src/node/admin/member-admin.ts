@@ -42,6 +42,8 @@ export interface SeedKeeper {
 export interface NodeFacts {
   readonly name: string;
   readonly memberId: string;
+  /** From the bootstrap record, or else from the peer certificate. */
+  readonly clusterId: string;
   readonly shard: string;
   readonly kind: 'data' | 'log';
   readonly version: string;
@@ -51,6 +53,7 @@ export interface NodeFacts {
   readonly record: BootstrapRecord | null;
   /** Null before bootstrap. */
   readonly member: Member | null;
+  readonly damage: MemberStatus['damage'];
   readonly ready: boolean;
   /** This disk ever belonged to a shard. */
   readonly everFormed: boolean;
@@ -90,6 +93,8 @@ const NO_SEEDS = refuse('AlreadyFormed', 'this disk belongs, or belonged, to a s
 export class MemberAdmin implements AdminHandler {
   readonly #facts: NodeFacts;
   #survey: SlotSurvey | null = null;
+  /** Damaged data was set aside, and the process is about to exit. */
+  #isRestarting = false;
 
   constructor(facts: NodeFacts) {
     this.#facts = facts;
@@ -97,17 +102,18 @@ export class MemberAdmin implements AdminHandler {
 
   status(): MemberStatus {
     const facts = this.#facts;
-    const { member, record } = facts;
+    const { member, record, damage } = facts;
     const raft = member?.raft;
     return {
       member: facts.name,
       memberId: facts.memberId,
-      clusterId: record?.clusterId ?? '',
+      clusterId: record?.clusterId ?? (damage === null ? '' : facts.clusterId),
       shard: facts.shard,
       kind: facts.kind,
       version: facts.version,
-      formed: record !== null,
+      formed: record !== null || damage !== null,
       record,
+      damage,
       disk: { everFormed: facts.everFormed, ...facts.disk },
       role: roleOf(member, facts.kind),
       ready: facts.ready,
@@ -189,11 +195,19 @@ export class MemberAdmin implements AdminHandler {
   }
 
   #setAside(request: SetAsideRequest): Answer<Record<string, never>> {
-    const { member, memberId } = this.#facts;
-    if (member === null) return { refusal: NOT_FORMED };
+    const { member, memberId, damage } = this.#facts;
+    if (member === null && damage === null) return { refusal: NOT_FORMED };
     if (request.memberId !== memberId) {
       return refuse('WrongMember', `this member is ${memberId}, not ${request.memberId}`);
     }
+    if (member === null) {
+      if (this.#isRestarting) return refuse('Restarting', 'the data is already being set aside');
+      this.#isRestarting = true;
+      this.#facts.setAside();
+      return { ok: {} };
+    }
+    if (request.reason === 'damaged')
+      return refuse('NotDamaged', 'the data of this member is intact');
     const { raft } = member;
     if (generationOf(request.term) > generationOf(raft.term)) {
       // the shard goes on without the members that it had, whatever they say
@@ -388,7 +402,8 @@ export function roleOf(member: Member | null, kind: 'data' | 'log'): MemberStatu
 
 /** Why this disk cannot take `record`; null when it can, or has it already. */
 function unfit(facts: NodeFacts, record: BootstrapRecord): { readonly refusal: Refusal } | null {
-  const { record: known } = facts;
+  const { record: known, damage } = facts;
+  if (damage !== null) return refuse('Damaged', damage.message);
   if (known !== null) {
     if (sameRecord(known, record)) return null;
     return refuse('AlreadyFormed', 'this disk already belongs to a shard', {

@@ -5,8 +5,23 @@
  */
 
 const REPLACE_MEMBER =
-  'The log was not changed. This copy must not vote any more: keep the volume for analysis, give the ' +
-  'member an empty one, and it comes back under a new memberId and catches up from the others.';
+  'The log was not changed. This copy must not vote any more. While the other voters are a healthy ' +
+  'majority, its data is set aside automatically and the member is rebuilt under a new memberId.';
+
+/** Codes of errors that mean that a member's own data is damaged or incomplete, so that only a rebuild helps. */
+const DAMAGE_CODES: ReadonlySet<unknown> = new Set([
+  'IDENTITY_CORRUPT',
+  'LOG_CORRUPT',
+  'LOG_LOST',
+  'LOG_WITHOUT_SNAPSHOT',
+  'SNAPSHOT_CORRUPT',
+  'SNAPSHOT_DAMAGED',
+]);
+
+/** False for errors that a rebuild would not fix or would hide, such as a missing key or a newer format. */
+export function isDamage(error: unknown): error is Error & { readonly code: string } {
+  return error instanceof Error && 'code' in error && DAMAGE_CODES.has(error.code);
+}
 
 const KEEP_KEY_IDS = 'Put the old key back under that id, and give a new key an id of its own.';
 

@@ -52,6 +52,8 @@ export class Identity<Record extends object = object, Hint extends object = obje
   readonly memberId: string;
   /** Why damaged hints were dropped when the disk was opened; null when they were not. */
   readonly peersError: IdentityCorruptError | null;
+  /** Why identity or record could not be read. If set, only {@link setAside} may be used. */
+  readonly damage: IdentityCorruptError | null;
   readonly #files: Files;
   readonly #directory: string;
   readonly #unlock: () => void;
@@ -69,6 +71,7 @@ export class Identity<Record extends object = object, Hint extends object = obje
       record: Record | null;
       peers: readonly Hint[];
       peersError: IdentityCorruptError | null;
+      damage: IdentityCorruptError | null;
     },
   ) {
     this.#files = files;
@@ -79,11 +82,12 @@ export class Identity<Record extends object = object, Hint extends object = obje
     this.#record = content.record;
     this.#peers = content.peers;
     this.peersError = content.peersError;
+    this.damage = content.damage;
   }
 
   /** True when this disk ever belonged to a shard. */
   get everFormed(): boolean {
-    return this.#former !== '' || this.#record !== null;
+    return this.#former !== '' || this.#record !== null || this.damage !== null;
   }
 
   /** The bootstrap record; null before {@link form}. */
@@ -111,8 +115,16 @@ export class Identity<Record extends object = object, Hint extends object = obje
    * finds an empty disk with a new memberId. The caller must not act under the old one any more.
    */
   setAside(): void {
+    const files = this.#files;
+    if (this.damage !== null && files.list(this.#directory).includes(IDENTITY_FILE)) {
+      // The damaged file is kept too. After a crash here it is missing, which is damage again.
+      const aside = asideDirectory(this.#directory, this.memberId);
+      files.makeDirectory(aside);
+      files.rename(path.join(this.#directory, IDENTITY_FILE), path.join(aside, IDENTITY_FILE));
+      files.syncDirectory(aside);
+    }
     const self = { ...newSelf(), former: this.memberId, settingAside: true };
-    writeJson(this.#files, this.#directory, IDENTITY_FILE, self);
+    writeJson(files, this.#directory, IDENTITY_FILE, self);
   }
 
   /** Replaces the hints, durably. */
@@ -137,13 +149,35 @@ export function openIdentity<Record extends object = object, Hint extends object
   directory: string,
   files: Files = nodeFiles,
 ): Identity<Record, Hint> {
+  const identity = openIdentityOrDamage<Record, Hint>(directory, files);
+  if (identity.damage === null) return identity;
+  identity.close();
+  throw identity.damage;
+}
+
+/**
+ * As {@link openIdentity}, but a damaged identity or record is reported in {@link Identity.damage} and left unchanged.
+ * If the memberId cannot be read, the result has a random one that is not stored.
+ */
+export function openIdentityOrDamage<Record extends object = object, Hint extends object = object>(
+  directory: string,
+  files: Files = nodeFiles,
+): Identity<Record, Hint> {
   files.makeDirectory(directory);
   const unlock = files.lock(path.join(directory, LOCK_FILE));
   try {
     files.syncDirectory(directory);
-    let self = readSelf(files, directory) ?? makeSelf(files, directory);
-    if (self.settingAside) self = finishSettingAside(files, directory, self);
-    const record = readJson(files, directory, RECORD_FILE) as Record | null;
+    let self = newSelf();
+    let record: Record | null = null;
+    let damage: IdentityCorruptError | null = null;
+    try {
+      self = readSelf(files, directory) ?? makeSelf(files, directory);
+      if (self.settingAside) self = finishSettingAside(files, directory, self);
+      record = readJson(files, directory, RECORD_FILE) as Record | null;
+    } catch (error) {
+      if (!(error instanceof IdentityCorruptError)) throw error;
+      damage = error;
+    }
     let peers: readonly Hint[] = [];
     let peersError: IdentityCorruptError | null = null;
     try {
@@ -157,6 +191,7 @@ export function openIdentity<Record extends object = object, Hint extends object
       record,
       peers,
       peersError,
+      damage,
     });
   } catch (error) {
     unlock();
@@ -181,9 +216,13 @@ function newSelf(): Self {
   return { memberId, former: '', settingAside: false };
 }
 
+function asideDirectory(directory: string, memberId: string): string {
+  return path.join(directory, `removed-${memberId}`);
+}
+
 /** Moves what belonged to the former memberId; every part of it may have been done before a crash. */
 function finishSettingAside(files: Files, directory: string, self: Self): Self {
-  const aside = path.join(directory, `removed-${self.former}`);
+  const aside = asideDirectory(directory, self.former);
   files.makeDirectory(aside);
   const names = new Set(files.list(directory));
   for (const name of OF_A_MEMBER) {

@@ -366,6 +366,8 @@ test('segments that were dropped from the head leave a log that starts later', a
 test('a temporary file is removed', async () => {
   const disk = await logOf([[entry(1)]], true);
   disk.create(`${segmentPath(DIRECTORY, 3)}.tmp`);
+  disk.create(`${DIRECTORY}/notes.tmp`);
   open(disk);
   expect(disk.list(DIRECTORY)).not.toContain('segment-000000000003.tmp');
+  expect(disk.list(DIRECTORY)).toContain('notes.tmp');
 });

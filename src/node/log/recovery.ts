@@ -29,6 +29,7 @@ import {
   type SegmentHeader,
   walkRecords,
 } from './format.ts';
+import { HARD_STATE_FILE } from './hard-state-file.ts';
 import { LogIndex } from './log-index.ts';
 import {
   fillSegment,
@@ -79,13 +80,19 @@ export interface Listing {
   readonly spares: string[];
 }
 
+function isOwnTemporary(name: string): boolean {
+  if (!name.endsWith(TEMPORARY_SUFFIX)) return false;
+  const target = name.slice(0, -TEMPORARY_SUFFIX.length);
+  return ordinalOf(target) > 0 || isSpare(target) || target === HARD_STATE_FILE;
+}
+
 /** What is in the directory; temporary files are removed. Throws {@link LogCorruptionError}. */
 export function listSegments(files: Files, directory: string): Listing {
   const ordinals: number[] = [];
   const spares: string[] = [];
   for (const name of files.list(directory)) {
     const place = path.join(directory, name);
-    if (name.endsWith(TEMPORARY_SUFFIX)) files.remove(place);
+    if (isOwnTemporary(name)) files.remove(place);
     else if (isSpare(name)) spares.push(place);
     else if (ordinalOf(name) > 0) ordinals.push(ordinalOf(name));
   }

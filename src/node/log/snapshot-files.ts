@@ -74,7 +74,7 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   const damaged: DamagedSnapshot[] = [];
   for (const name of files.list(directory)) {
     const place = path.join(directory, name);
-    if (name.endsWith(TEMPORARY_SUFFIX)) files.remove(place);
+    if (isTemporarySnapshot(name)) files.remove(place);
     const identity = snapshotOf(name);
     if (identity === null) continue;
     try {
@@ -88,6 +88,12 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   }
   found.sort((a, b) => a.index - b.index);
   return new SnapshotDirectory(complete, found, damaged);
+}
+
+/** The name of a snapshot file that was being written. */
+export function isTemporarySnapshot(name: string): boolean {
+  if (!name.endsWith(TEMPORARY_SUFFIX)) return false;
+  return snapshotOf(name.slice(0, -TEMPORARY_SUFFIX.length).replace(/\.\d+$/, '')) !== null;
 }
 
 /**

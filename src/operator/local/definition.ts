@@ -96,13 +96,14 @@ function define(
   };
 }
 
-/** Fields about backups that are set, and do nothing here. */
+/** Fields about backups and deletion that are set, and do nothing here. */
 function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
   const set = {
     snapshotName: spec.snapshotName !== '',
     snapshotRetentionLimit: spec.snapshotRetentionLimit > 0,
     snapshotWindow: spec.snapshotWindow !== '',
     finalSnapshotName: spec.finalSnapshotName !== '',
+    deletionProtection: spec.deletionProtection,
   };
   return Object.entries(set).flatMap(([field, isSet]) => (isSet ? [field] : []));
 }

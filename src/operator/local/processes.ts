@@ -2,14 +2,15 @@
  * The members of a local cluster as processes, each with the client that asks it: what a kubelet and the volumes are
  * elsewhere.
  */
-import { existsSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Options } from '#node/config/options.ts';
+import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { OPTIONS, type Options } from '#node/config/options.ts';
 import { NodeClient } from '#operator/nodeclient/client.ts';
 import { type Member, parseMemberName } from '#operator/topology/members.ts';
 import type { ClusterCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
+import { LivenessProbe } from './liveness.ts';
 import { memberCommand } from './member-arguments.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { readRecord, wasFormed } from './records.ts';
@@ -17,6 +18,11 @@ import { type ProcessEvent, SupervisedProcess } from './supervisor.ts';
 
 /** Written by a node at its first start, before anything else. */
 const IDENTITY_FILE = 'identity.json';
+
+/** The member's data directory is there and was used before. */
+export function hasDisk(files: ClusterFiles, member: string): boolean {
+  return existsSync(join(files.member(member).data, IDENTITY_FILE));
+}
 
 /** A member and where it listens. */
 export interface LocalMember extends Member {
@@ -28,6 +34,7 @@ export interface RunningMember {
   readonly member: LocalMember;
   readonly process: SupervisedProcess;
   readonly client: NodeClient;
+  readonly liveness: LivenessProbe;
 }
 
 export interface ProcessesOptions {
@@ -74,25 +81,32 @@ export class Processes {
       clusterId,
       tls: { cert: operator.certificate, key: operator.key, ca: peerCa },
     });
-    this.#running.set(name, { member, process, client });
+    const liveness = new LivenessProbe({
+      process,
+      port: ports.metrics,
+      silenceMs: nodeOptions.livenessSilenceMs ?? Number(OPTIONS.livenessSilenceMs.default),
+      onKill: () => onEvent({ type: 'stuck', name }),
+    });
+    this.#running.set(name, { member, process, client, liveness });
     process.start();
   }
 
   /** Ends a member that has left, and takes its data away, or aside; where that is then, '' for nowhere. */
   async dismiss(name: string): Promise<string> {
     const running = this.#running.get(name);
+    running?.liveness.stop();
     await running?.process.stop();
     running?.client.close();
     this.#running.delete(name);
     this.#seen.delete(name);
     const { definition, files } = this.#options;
-    const { home, data } = files.member(name);
+    const { data } = files.member(name);
     // A disk whose shard lost its record may hold all that is left of it.
     const isLost =
       wasFormed(files, name) && readRecord(files, parseMemberName(name)?.shard ?? '') === undefined;
     const isKept = definition.spec.storage.reclaimPolicy === 'Retain' || isLost;
     if (isKept && existsSync(data)) return setAside(data);
-    if (!isKept) rmSync(home, { recursive: true, force: true });
+    if (!isKept) removeMember(files.member(name));
     return '';
   }
 
@@ -103,7 +117,7 @@ export class Processes {
   endThoseWithoutDisk(): readonly string[] {
     const gone: string[] = [];
     for (const [name, { process }] of this.#running) {
-      const hasIdentity = existsSync(join(this.#options.files.member(name).data, IDENTITY_FILE));
+      const hasIdentity = hasDisk(this.#options.files, name);
       const { pid } = process;
       if (pid === null || this.#seen.get(name) !== pid) {
         if (pid !== null && hasIdentity) this.#seen.set(name, pid);
@@ -118,11 +132,27 @@ export class Processes {
   }
 
   async stop(): Promise<void> {
+    for (const { liveness } of this.#running.values()) liveness.stop();
     await Promise.all([...this.#running.values()].map(({ process }) => process.stop()));
   }
 
   close(): void {
     for (const { client } of this.#running.values()) client.close();
+  }
+}
+
+/** Removes what Holdfast keeps for a member. Other files, and data that was set aside earlier, stay in its folder. */
+function removeMember({
+  home,
+  data,
+  log,
+  clientTls,
+  peerTls,
+}: ReturnType<ClusterFiles['member']>): void {
+  for (const path of [data, log, clientTls, peerTls])
+    rmSync(path, { recursive: true, force: true });
+  for (const folder of [dirname(peerTls), home]) {
+    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
   }
 }
 

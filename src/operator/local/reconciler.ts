@@ -2,6 +2,7 @@
  * What the operator does for a cluster, on this machine: asks all members, lets `#operator/topology` decide what each
  * shard needs, and does the next of it. Members are started and stopped by their owner.
  */
+import { join } from 'node:path';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { unreachable } from '#base/invariant.ts';
 import { effectiveParameters } from '#node/config/parameters.ts';
@@ -51,6 +52,13 @@ export type ReconcilerEvent =
       readonly member: string;
       readonly change: 'joined' | 'learns' | 'votes' | 'removed' | 'left' | 'set-aside';
       readonly memberId: string;
+    }
+  /** A member could not open its data, which it now keeps in the folder `keptIn`. */
+  | {
+      readonly type: 'damaged';
+      readonly member: string;
+      readonly code: string;
+      readonly keptIn: string;
     }
   /** Slots that have yet to go to other shards; 0: all are where they should be. */
   | { readonly type: 'resharding'; readonly slotsToGo: number }
@@ -146,7 +154,8 @@ export class Reconciler {
             if (error instanceof NodeClientError) return null;
             throw error;
           });
-          if (status?.formed === true) this.#memberIds.set(member.name, status.memberId);
+          if (status?.formed === true && !status.damage)
+            this.#memberIds.set(member.name, status.memberId);
           return { ...member, status, host: LOOPBACK, peerPort: member.ports.peer };
         }),
     );
@@ -357,7 +366,11 @@ export class Reconciler {
       case 'set-aside': {
         const { member, memberId, reason, configIndex, term } = next;
         await this.#client(member).setAside({ memberId, reason, configIndex, term });
-        onEvent({ type: 'membership', member, change: 'set-aside', memberId });
+        const code = members.find(({ name }) => name === member)?.status?.damage?.code;
+        const keptIn = join(this.#options.files.member(member).data, `removed-${memberId}`);
+        if (code === undefined)
+          onEvent({ type: 'membership', member, change: 'set-aside', memberId });
+        else onEvent({ type: 'damaged', member, code, keptIn });
         return `${member} starts anew`;
       }
       case 'change': {
@@ -387,7 +400,8 @@ export class Reconciler {
       return 'members learn their users';
     }
     await this.#introduce(members);
-    if (primary === undefined) return describeLoss(definition.name, shard) ?? 'has no primary yet';
+    if (primary === undefined)
+      return describeLoss(definition.name, this.#options.files, shard) ?? 'has no primary yet';
     for (const { name, kind, status } of members) {
       if (status?.ready !== true) return `${name} is not ready yet`;
       if (kind === 'data' && lacksSettings(status, settings)) return `${name} has old settings`;
@@ -420,7 +434,7 @@ export class Reconciler {
    */
   async #introduce(observed: readonly SeenMember[]): Promise<void> {
     for (const { name, status } of observed) {
-      if (status?.formed !== true) continue;
+      if (status?.formed !== true || status.damage) continue;
       const hints = [...this.#options.members.values()].map(({ member }) =>
         this.#hint(name, member),
       );

@@ -3,11 +3,13 @@
  * lies in a file, so that it can be given while the cluster runs and before it is started again.
  */
 import { rmSync } from 'node:fs';
+import { andMore } from '#operator/api/and-more.ts';
 import type { NodeClient } from '#operator/nodeclient/client.ts';
 import { isRefusedForGood, NodeClientError } from '#operator/nodeclient/errors.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
+import { hasDisk } from './processes.ts';
 
 /** So long members may take to come back before a loss is told. */
 const TOLD_AFTER_MS = 10_000;
@@ -24,9 +26,27 @@ export function orderRecovery(directory: string, cluster: string, argument: stri
 }
 
 /** What can be done for a shard without a majority, behind its name; null when it has one. */
-export function describeLoss(cluster: string, shard: ShardView): string | null {
+export function describeLoss(
+  cluster: string,
+  files: ClusterFiles,
+  shard: ShardView,
+): string | null {
   const remainder = remainderOf(shard);
   if (remainder === null) return null;
+  // Recovery would discard writes that these members still have.
+  const returning = shard.members
+    .filter(
+      ({ status }) =>
+        status === null || (status.formed && !status.damage && status.voters.length === 0),
+    )
+    .map(({ name }) => name)
+    .filter((name) => hasDisk(files, name));
+  if (returning.length > 0) {
+    return (
+      `has no majority while it waits for ${andMore(returning)}, whose data is still there. A member that is stuck is ` +
+      `restarted automatically. If one does not come back, see ${files.member(returning[0]).log}`
+    );
+  }
   return describeRemainder(
     remainder,
     shard.name,
@@ -43,8 +63,8 @@ export interface RecoveryOptions {
 
 export class Recovery {
   readonly #options: RecoveryOptions;
-  /** By shard, since when it has no majority; Infinity once that was told. */
-  readonly #lost = new Map<string, number>();
+  /** By shard: since when it has no majority, and what was last reported about that. */
+  readonly #lost = new Map<string, { readonly sinceMs: number; readonly reported: string }>();
 
   constructor(options: RecoveryOptions) {
     this.#options = options;
@@ -78,16 +98,18 @@ export class Recovery {
   }
 
   #watch(shard: ShardView): void {
-    const { cluster, tell } = this.#options;
+    const { cluster, files, tell } = this.#options;
     const { name } = shard;
-    const why = describeLoss(cluster, shard);
+    const why = describeLoss(cluster, files, shard);
     if (why === null) {
       this.#lost.delete(name);
       return;
     }
-    const since = this.#lost.get(name) ?? performance.now();
-    const isDue = performance.now() - since > TOLD_AFTER_MS;
-    this.#lost.set(name, isDue ? Infinity : since);
-    if (isDue) tell(`shard ${name} ${why}`);
+    const loss = this.#lost.get(name) ?? { sinceMs: performance.now(), reported: '' };
+    this.#lost.set(name, loss);
+    if (performance.now() - loss.sinceMs <= TOLD_AFTER_MS || why === loss.reported) return;
+    // The advice changes if a disk turns out to be lost. It is repeated no faster than it was first given.
+    this.#lost.set(name, { sinceMs: performance.now(), reported: why });
+    tell(`shard ${name} ${why}`);
   }
 }

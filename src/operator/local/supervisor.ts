@@ -25,6 +25,8 @@ export interface ProcessOptions {
 
 export type ProcessEvent =
   | { readonly type: 'started'; readonly name: string; readonly pid: number }
+  /** The process failed its liveness probe and was killed. */
+  | { readonly type: 'stuck'; readonly name: string }
   | {
       readonly type: 'exited';
       readonly name: string;

@@ -27,6 +27,8 @@ export interface MemberStatus {
   readonly formed: boolean;
   /** The record that its disk keeps. */
   readonly record?: BootstrapRecord | null;
+  /** The member cannot open its data, and neither votes nor serves. A member of an earlier version exits instead. */
+  readonly damage?: { readonly code: string; readonly message: string } | null;
   readonly disk: DiskStatus;
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   /** It votes, has caught up and has room. Stricter than `/readyz`, which a primary passes with a full disk. */
@@ -197,7 +199,7 @@ export interface MembershipRequest {
 /** POST /v1/set-aside: the member gives its memberId up and starts again with an empty disk. */
 export interface SetAsideRequest {
   readonly memberId: string;
-  readonly reason: 'removed' | 'lost-log';
+  readonly reason: 'removed' | 'lost-log' | 'damaged';
   readonly configIndex: number;
   readonly term: number;
 }

@@ -20,6 +20,8 @@
 export interface SeatStatus {
   readonly memberId: string;
   readonly formed: boolean;
+  /** The member cannot open its data. */
+  readonly damage?: { readonly code: string } | null;
   readonly term: number;
   /** memberId of the known leader, or ''. */
   readonly leader: string;
@@ -89,7 +91,7 @@ export type MembershipStep =
       readonly step: 'set-aside';
       readonly member: string;
       readonly memberId: string;
-      readonly reason: 'removed' | 'lost-log';
+      readonly reason: 'removed' | 'lost-log' | 'damaged';
       readonly configIndex: number;
       readonly term: number;
     };
@@ -173,12 +175,26 @@ class Planner {
     this.#followers = new Map(followers.map((follower) => [follower.memberId, follower]));
   }
 
-  /** Who was removed, or has not got what it once acknowledged, must not go on under its memberId. */
+  /** A member that was removed, lost what it acknowledged or has damaged data must not keep its memberId. */
   setAside(): MembershipStep | null {
     const { configIndex, term } = this.#leader.status;
     for (const { name, status, leaving = false } of this.#answering) {
       const { memberId, formed } = status;
       if (!formed || leaving) continue;
+      if (status.damage) {
+        if (this.#canGoOn(this.#voters)) {
+          return {
+            step: 'set-aside',
+            member: name,
+            memberId,
+            reason: 'damaged',
+            configIndex,
+            term,
+          };
+        }
+        const why = `${name} has damaged data (${status.damage.code}) and is rebuilt when the other voters are a healthy majority`;
+        return { step: 'wait', why };
+      }
       const lost = this.#followers.get(memberId)?.lostLog === true;
       const thinksItIsIn = status.voters.includes(memberId) || status.learners.includes(memberId);
       const removed = thinksItIsIn && !this.#isMember(memberId);
@@ -343,6 +359,9 @@ class Planner {
   #isLive({ memberId }: Pick<SeatStatus, 'memberId'>): boolean {
     const follower = this.#followers.get(memberId);
     const good = follower !== undefined && follower.caughtUp && !follower.lostLog;
+    // The leader may not have noticed yet that a member restarted with damaged data.
+    if (this.#answering.some(({ status }) => status.memberId === memberId && status.damage))
+      return false;
     return memberId === this.#leader.status.memberId || good;
   }
 

@@ -131,5 +131,5 @@ test('whoever has most of the log is named first, with what is to be typed', () 
   );
   expect(text).toContain('For s-2: type 0001/s-2:100');
   const nobody = remainderOf(shard([member('s-1', null)]));
-  expect(nobody).toEqual({ voters: 3, survivors: [] });
+  expect(nobody).toEqual({ voters: 3, survivors: [], damaged: [] });
 });

@@ -22,6 +22,8 @@ export interface Remainder {
   readonly voters: number;
   /** Those that answer, whoever has most of the log first. */
   readonly survivors: readonly Survivor[];
+  /** Members that cannot open their data, each with its error code. */
+  readonly damaged: readonly string[];
 }
 
 type LostShard = Pick<ShardView, 'name' | 'record' | 'formation' | 'members' | 'primary'>;
@@ -33,11 +35,16 @@ export function remainderOf({ record, formation, members }: LostShard): Remainde
   const answering = members.flatMap(({ name, status }) =>
     status?.formed === true && status.voters.length > 0 ? [{ name, status }] : [],
   );
+  const damaged = members.flatMap(({ name, status }) =>
+    status?.damage ? [`${name} (${status.damage.code})`] : [],
+  );
   const [newest, ...others] = answering.toSorted(byLog);
-  if (newest === undefined) return { voters: record.voters.length, survivors: [] };
+  if (newest === undefined) return { voters: record.voters.length, survivors: [], damaged };
   const { voters } = newest.status;
   const survivors = [newest, ...others].filter(({ status }) => voters.includes(status.memberId));
-  return survivors.length > voters.length / 2 ? null : { voters: voters.length, survivors };
+  return survivors.length > voters.length / 2
+    ? null
+    : { voters: voters.length, survivors, damaged };
 }
 
 /** As members judge whose log is newer. */
@@ -50,12 +57,16 @@ function byLog({ status: one }: Survivor, { status: other }: Survivor): number {
  * @param order how the shard is told to go on with whom the argument names, as it has to be typed
  */
 export function describeRemainder(
-  { voters, survivors }: Remainder,
+  { voters, survivors, damaged }: Remainder,
   shard: string,
   order: (argument: string) => string,
 ): string {
-  const lost = 'has lost its majority';
   const [best] = survivors;
+  const damage = `has damaged data on ${andMore(damaged)}, which stays untouched while there is no majority, and `;
+  const lost = `${damaged.length > 0 ? damage : ''}has lost its majority`;
+  if (best === undefined && damaged.length > 0) {
+    return `${lost}: no intact member answers. Bring one back, put back a copy of the damaged files and restart their member, or restore a backup into a new cluster`;
+  }
   if (best === undefined) return `${lost}: none of its ${voters} voters answers`;
   const logs = survivors.map(
     ({ name, status }) =>

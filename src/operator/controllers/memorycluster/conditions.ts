@@ -156,8 +156,8 @@ export function ready({ view, settings }: Findings): ClusterIntent {
 function missingVoters(view: ClusterView, shard: ShardView): readonly string[] {
   return shard.present
     .filter(({ name }) => {
-      const id = view.observed.members.get(name)?.status?.memberId;
-      return id === undefined || !shard.voters.includes(id);
+      const status = view.observed.members.get(name)?.status ?? null;
+      return status === null || Boolean(status.damage) || !shard.voters.includes(status.memberId);
     })
     .map(({ name }) => name);
 }

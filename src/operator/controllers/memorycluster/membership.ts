@@ -3,6 +3,7 @@
  * shard as an action. What the step is, `#operator/topology/membership.ts` decides, the same as in local mode. Pure.
  */
 import { andMore } from '#operator/api/and-more.ts';
+import type { EventInput } from '#operator/kube/recorder.ts';
 import type { MembershipStep } from '#operator/topology/membership.ts';
 import { isReshaping } from '#operator/topology/shard.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
@@ -32,6 +33,19 @@ export function membershipActions(view: ClusterView, now: string): readonly Acti
     if (step.step !== 'change') return [];
     const { leader, change, memberId, configIndex, term } = step;
     return [{ type: 'change-membership', member: leader, change, memberId, configIndex, term }];
+  });
+}
+
+/** One Event for each member whose damaged data is set aside in this reconcile. */
+export function rebuildEvents(view: ClusterView): readonly EventInput[] {
+  return view.shards.flatMap(({ membership: step, members }): EventInput[] => {
+    if (step?.step !== 'set-aside' || step.reason !== 'damaged') return [];
+    const { member, memberId } = step;
+    const code = members.find(({ name }) => name === member)?.status?.damage?.code ?? '';
+    const note = `${member} has damaged data (${code}): it is kept in removed-${memberId} on its volume, and the member is rebuilt from the others`;
+    return [
+      { type: 'Warning', reason: 'DataDamaged', action: 'Replace', note, occasion: memberId },
+    ];
   });
 }
 
@@ -67,6 +81,7 @@ function describe(step: MembershipStep, { members, newcomers }: ShardView): stri
     case 'join':
       return `${step.member} has an empty disk and joins`;
     case 'set-aside':
+      if (step.reason === 'damaged') return `${step.member} has damaged data and is rebuilt`;
       return step.reason === 'removed'
         ? `the disk of ${step.member} was removed from its shard; it starts anew`
         : `the disk of ${step.member} has not got what it acknowledged; it starts anew`;

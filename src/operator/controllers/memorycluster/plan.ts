@@ -14,7 +14,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
 import { spreadOf } from './conditions.ts';
 import { planDeletion } from './deletion.ts';
-import { membershipActions } from './membership.ts';
+import { membershipActions, rebuildEvents } from './membership.ts';
 import { formationActions, peerActions, planSettings } from './members.ts';
 import { goneVolumes, replacementOf, tellOf } from './gone-volumes.ts';
 import { foreignClaims, objectActions } from './objects.ts';
@@ -96,7 +96,7 @@ export function plan(observed: Observed, now: string): Plan {
   }
   const gone = goneVolumes(view, now);
   const volumes = planVolumes(view, rollout, orders);
-  events.push(...gone.map(tellOf), ...volumes.events);
+  events.push(...gone.map(tellOf), ...volumes.events, ...rebuildEvents(view));
   const actions = [
     ...gone.map(replacementOf),
     ...volumes.actions,

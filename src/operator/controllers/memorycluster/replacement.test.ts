@@ -187,3 +187,35 @@ test('nothing of this is done while the cluster is suspended', () => {
   const observed = { ...at({ newcomer: EMPTY, voters: FIRST }, base), cluster, object };
   expect(news(plan(observed, NOW)).some((line) => line.startsWith('join'))).toBe(false);
 });
+
+const DAMAGED = {
+  damage: { code: 'LOG_CORRUPT', message: '' },
+  voters: [],
+  leader: '',
+  ready: false,
+};
+
+test('a member with damaged data is set aside, with an Event, while the others are a majority', () => {
+  const result = plan(at({ newcomer: { ...DAMAGED, memberId: OLD }, voters: FIRST }), NOW);
+  expect(result.actions).toContainEqual(
+    expect.objectContaining({ type: 'set-aside', member: LOST, memberId: OLD, reason: 'damaged' }),
+  );
+  expect(result.events).toContainEqual(
+    expect.objectContaining({ type: 'Warning', reason: 'DataDamaged', occasion: OLD }),
+  );
+  expect(condition(result.status, 'QuorumHealthy')?.reason).toBe('VoterMissing');
+});
+
+test('damaged members are not set aside if the rest is no majority, even while a lease lasts', () => {
+  const one = at({ newcomer: { ...DAMAGED, memberId: OLD }, voters: FIRST });
+  const two = withMember(one, changed(one, 'shop-0001-l01', DAMAGED));
+  expect(plan(two, NOW).actions.map(({ type }) => type)).not.toContain('set-aside');
+
+  const deposed = { role: 'replica', leader: '', lease: false, quorum: false } as const;
+  const result = plan(withMember(two, changed(two, 'shop-0001-001', deposed)), NOW);
+  expect(result.actions.map(({ type }) => type)).not.toContain('set-aside');
+  expect(condition(result.status, 'QuorumHealthy')).toMatchObject({
+    reason: 'MajorityLost',
+    message: expect.stringMatching(/damaged data on shop-0001-002 \(LOG_CORRUPT\).*unsafe-recover/),
+  });
+});
