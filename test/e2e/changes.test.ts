@@ -97,23 +97,20 @@ test('a parameter without a restart, then command level and image with one', asy
 });
 
 test('a typo in a parameter is refused, and members keep the applied value', async () => {
-  await change(namespace, 'shop', { parameters: { 'slowlog-max-len': '64' } });
-  const before = (await namespace.cluster('shop')).status.acl;
-  await Change.begin(namespace, 'shop', { parameters: { 'slowlog-max-len': '64x' } });
+  const policy = (value: string) => ({ parameters: { 'maxmemory-policy': value } });
+  const info = ['redis-cli', '--tls', '--cacert', '/tls/client/ca.crt', 'info', 'memory'];
+  const applied = async (): Promise<string | undefined> => {
+    await namespace.settled('shop');
+    const text = await namespace.kubectl('exec', `${MEMBERS[0]}-0`, '--', ...info);
+    return /maxmemory_policy:(\S+)/.exec(text)?.[1];
+  };
+  await change(namespace, 'shop', policy('allkeys-lru'));
+  await Change.begin(namespace, 'shop', policy('allkeys-lruu'));
   const refused = { type: 'Accepted', status: 'False', reason: 'ParameterInvalid' };
   await namespace.waitFor('memorycluster', 'shop', refused);
-  expect((await namespace.cluster('shop')).status.acl).toEqual(before);
-  const get = [
-    'redis-cli',
-    '--tls',
-    '--cacert',
-    '/tls/client/ca.crt',
-    'config',
-    'get',
-    'slowlog-max-len',
-  ];
-  expect(await namespace.kubectl('exec', `${MEMBERS[0]}-0`, '--', ...get)).toMatch(/^64$/m);
-  await change(namespace, 'shop', { parameters: { 'slowlog-max-len': '64' } });
+  expect(await applied()).toBe('allkeys-lru');
+  await change(namespace, 'shop', policy('noeviction'));
+  expect(await applied()).toBe('noeviction');
 });
 
 test("a larger node type, while a replica's zone has no power, and the smaller one again", async () => {
