@@ -13,6 +13,7 @@ import {
 } from './kube.ts';
 import { podsOf } from './members.ts';
 import { TERMINAL } from './paint.ts';
+import { printableLog } from './printable-log.ts';
 import { untilInterrupted } from './terminal.ts';
 import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from './verb.ts';
 import { type LogLine, logLine, logText, merged } from './words/log.ts';
@@ -37,7 +38,8 @@ written, one object a line.
     if (name === undefined) throw new UsageError('logs needs the name of a cluster');
     const lines = linesOf(options);
     const asJson = wantsJson(options);
-    const write = (line: LogLine): void => {
+    const write = (received: LogLine): void => {
+      const line = printableLog(received);
       process.stdout.write(`${asJson ? line.raw : logText(line, TERMINAL)}\n`);
     };
     await withKube(options, async (kube) => {

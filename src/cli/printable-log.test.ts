@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { printableLog } from './printable-log.ts';
+import { logLine, logText } from './words/log.ts';
+import { PLAIN } from './words/paint.ts';
+
+const ATTACK = '\u001b]0;title\u0007\u009b2J\r\nforged';
+const show = (raw: string): string => logText(printableLog(logLine(raw, 'm', '')), PLAIN);
+
+test.each([
+  JSON.stringify({ level: 30, msg: ATTACK }),
+  JSON.stringify({ level: 30, text: ATTACK }),
+  JSON.stringify({ level: 30, keys: [{ [ATTACK]: ATTACK }] }),
+  ATTACK,
+])('no control character of %j is shown', (raw) => {
+  expect(show(raw)).toMatch(/^[ -~]*u001b[ -~]*forged[ -~]*$/);
+});
+
+test('a stack trace keeps its lines', () => {
+  const stack = 'Error: \u001b\n    at f';
+  expect(show(JSON.stringify({ level: 60, stack }))).toContain('\nError: \\u001b\n    at f');
+});
