@@ -5,6 +5,7 @@ import { isCategory } from '#node/acl/categories.ts';
 import { type CommandEntry, keyFlags } from '#node/commands/command-index.ts';
 import { helpOf } from '#node/commands/help.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -70,7 +71,9 @@ const docs: CommandSpec = {
   complexity: 'O(N), N = commands asked for',
   tips: ['nondeterministic_output_order'],
   arguments: [{ name: 'command-name', type: 'string', flags: ['optional', 'multiple'] }],
-  run: ({ args, reply, node }) => {
+  run: (context) => {
+    const { args, reply, node } = context;
+    if (!mayHoldKeys(context, args.count)) return;
     const entries: CommandEntry[] = [];
     if (args.count === 2) entries.push(...node.commands.commands);
     for (let at = 2; at < args.count; at++) {
@@ -145,7 +148,9 @@ const commandList: CommandSpec = {
   run: list,
 };
 
-function getKeys({ args, reply, node }: CommandContext, withFlags: boolean): void {
+function getKeys(context: CommandContext, withFlags: boolean): void {
+  const { args, reply, node } = context;
+  if (!mayHoldKeys(context, args.count)) return;
   const given = tail(args, 2, new Arguments());
   const entry = entryOf(given, node.commands);
   if (entry === undefined) {

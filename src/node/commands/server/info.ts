@@ -1,5 +1,6 @@
 /** INFO: the sections that are asked for, as Redis' text. */
 import type { CommandIndex } from '#node/commands/command-index.ts';
+import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { InfoData } from './info-data.ts';
 import { SECTIONS } from './info-sections.ts';
@@ -26,7 +27,9 @@ export function renderInfo(
   return parts.join('\r\n');
 }
 
-function run({ args, reply, node }: CommandContext): void {
+function run(context: CommandContext): void {
+  const { args, reply, node } = context;
+  if (!mayHoldKeys(context, args.count)) return;
   const sections: string[] = [];
   for (let at = 1; at < args.count; at++) sections.push(args.text(at));
   reply.verbatim('txt', node.info(sections));

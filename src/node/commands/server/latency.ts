@@ -29,7 +29,8 @@ function wanted({ args, node }: CommandContext): CommandEntry[] {
   }
   for (let i = 2; i < args.count; i++) {
     const entry = commands.byName(args.text(i).toLowerCase());
-    if (entry !== undefined) entries.push(entry, ...entry.subcommands);
+    // A repeated name would otherwise let the list grow with the request.
+    if (entry !== undefined && !entries.includes(entry)) entries.push(entry, ...entry.subcommands);
   }
   return entries;
 }
@@ -149,9 +150,9 @@ const reset: CommandSpec = {
   arguments: [{ name: 'event', type: 'string', flags: ['optional', 'multiple'] }],
   run: ({ args, node, reply }) => {
     const { events } = node.slowCommands;
-    const names = args.count === 2 ? events.all.map(({ name }) => name as string) : [];
-    for (let i = 2; i < args.count; i++) names.push(args.text(i));
-    reply.integer(names.filter((name) => events.forget(name)).length);
+    let count = args.count === 2 ? events.all.filter(({ name }) => events.forget(name)).length : 0;
+    for (let i = 2; i < args.count; i++) if (events.forget(args.text(i))) count++;
+    reply.integer(count);
   },
 };
 
