@@ -5,10 +5,9 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { Logger } from 'pino';
 import type { LuaParts } from '#node/session/host.ts';
+import { collectGarbage } from './garbage-watch.ts';
 
 /** By the levels of redis.log. */
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
@@ -28,17 +27,6 @@ function loadLuaProgram(): LuaProgram {
     return { program: null, reason: `the interpreter, ${path}, was not built` };
   }
   return { program: new WebAssembly.Module(bytes) };
-}
-
-let collect: (() => void) | null = null;
-
-/** Takes some milliseconds: keys are not on the heap. */
-function collectGarbage(): void {
-  if (collect === null) {
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as () => void;
-  }
-  collect();
 }
 
 /** The interpreter is read when the first script comes. */

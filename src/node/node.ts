@@ -34,12 +34,14 @@ import { TlsFiles } from '#node/net/tls-files.ts';
 import { Porters, portersBy } from '#node/porters/porters.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { NO_PULSE } from '#node/raft/options.ts';
+import { connectionBytes } from '#node/session/client-memory.ts';
 import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
 import { Member } from '#node/shard/member.ts';
 import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
 import type { Directory } from '#node/shard/directory.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/ownership.ts';
+import { GarbageWatch } from './garbage-watch.ts';
 import { Loop } from './loop.ts';
 import { luaParts } from './lua-program.ts';
 import { Neighbours } from './neighbours.ts';
@@ -347,6 +349,7 @@ export class Node implements NodeFacts {
     this.member = member;
     this.#loop.start();
     if (this.kind === 'log') return;
+    const bytesEach = connectionBytes({ tls: this.#clientTls !== null });
     this.#clients = new ClientListener(
       {
         listener: CLIENT_LISTENER,
@@ -355,6 +358,7 @@ export class Node implements NodeFacts {
         tls: this.#clientTls,
         clientAuth: options.clientAuth,
         maxConnections: options.maxConnections,
+        hasMemoryFor: (count) => member.host.clientMemory.hasRoomFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
         takers: this.#porters(),
       },
@@ -386,6 +390,7 @@ export class Node implements NodeFacts {
   }
 
   #newLoop(): Loop {
+    const garbage = new GarbageWatch(this.#options.memoryLimit);
     return new Loop({
       clock,
       electionTimeoutMs: this.#options.electionTimeoutMs,
@@ -393,6 +398,7 @@ export class Node implements NodeFacts {
       ticked: ({ raft }, nowMs) => {
         this.#neighbours.tick(raft, nowMs);
         this.#sentinel?.tick();
+        garbage.check(nowMs);
       },
       // clients of slots that have come wait at the former owner until it knows
       slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),

@@ -9,10 +9,13 @@ import type { Options } from '#node/config/options.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';
+import { connectionBytes } from '#node/session/client-memory.ts';
 import type { Member } from '#node/shard/member.ts';
 
 /** Clients of Sentinel stay connected to hear of a new primary: one for each process that uses the cluster. */
 const MOST_CONNECTIONS = 4096;
+/** Enough for each of these connections to subscribe to several of Sentinel's channels. */
+const MOST_SUBSCRIPTION_BYTES = 4 * 1024 * 1024;
 /** A primary that was silent for this part of an election timeout is not named to anybody until it is heard again. */
 const SILENT = 0.5;
 /** A failover takes half a second; clients begin to give up after one. */
@@ -47,13 +50,16 @@ export class SentinelPort {
       const silentMs = clock.monotonicMs() - Math.max(leaderContactMs, pulseHeardMs);
       return silentMs > electionTimeoutMs * SILENT ? '' : raft.leaderId;
     };
+    const { clientMemory } = member.host;
+    const bytesEach = connectionBytes({ tls: tls !== null });
     this.#log = log;
     this.#sentinel = new Sentinel({
       name: options.cluster,
       facts: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
       clock,
       patienceMs: electionTimeoutMs * PATIENCE_ELECTIONS,
-      maxSubscriptionBytes: options.maxSubscriptionBytes,
+      maxSubscriptionBytes: Math.min(options.maxSubscriptionBytes, MOST_SUBSCRIPTION_BYTES),
+      clientMemory,
       descriptor: () => {
         const known = map.shard(shard);
         invariant(known !== undefined, 'the map has the own shard since it was formed');
@@ -69,6 +75,7 @@ export class SentinelPort {
         tls,
         clientAuth: options.clientAuth,
         maxConnections: Math.min(MOST_CONNECTIONS, options.maxConnections),
+        hasMemoryFor: (count) => clientMemory.hasRoomFor(count * bytesEach),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
       },
       this.#sentinel,

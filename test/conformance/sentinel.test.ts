@@ -1,4 +1,5 @@
 /** What a member answers on its Sentinel port: the same requests to a real Sentinel get the same replies. */
+import { ClientMemory } from '#node/session/client-memory.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { ClientListener } from '#node/net/clients.ts';
@@ -53,6 +54,12 @@ beforeAll(async () => {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     patienceMs: 1000,
     maxSubscriptionBytes: 1_000_000,
+    clientMemory: new ClientMemory(() => ({
+      clientBytes: Infinity,
+      replyBytes: 0,
+      unusedBytes: 0,
+      sharedBytes: 0,
+    })),
     descriptor: () => descriptor,
     primary: () => memberId,
   });

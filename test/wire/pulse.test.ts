@@ -22,6 +22,7 @@ spec:
   aclName: open-access
   tlsEnabled: false
   resources: {requests: {memory: 4Gi}, limits: {memory: 4Gi}}
+  storage: {size: 8Gi}
 `;
 const STALL_SECONDS = 2;
 /** More than a peer link would queue, or a disk write within `diskStallMs`. */

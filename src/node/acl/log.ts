@@ -2,7 +2,7 @@
 
 /** Equal refusals this close are one entry. */
 const GROUP_MS = 60_000;
-/** Longest object kept, in characters: it comes from clients. */
+/** The longest object or user name that is kept, in characters. Both come from clients. */
 const OBJECT_MAX = 256;
 
 export type AclDenial = 'auth' | 'command' | 'key' | 'channel';
@@ -36,13 +36,14 @@ export class AclLog {
   /** @param nowMs wall clock, milliseconds since the epoch */
   add(refusal: AclRefusal, nowMs: number): void {
     this.denied[refusal.reason]++;
-    const object = refusal.object.slice(0, OBJECT_MAX);
+    const object = shortCopy(refusal.object);
+    const userName = shortCopy(refusal.userName);
     const at = this.#entries.findIndex(
       (e) =>
         e.reason === refusal.reason &&
         e.context === refusal.context &&
         e.object === object &&
-        e.userName === refusal.userName &&
+        e.userName === userName &&
         nowMs - e.createdMs <= GROUP_MS,
     );
     if (at !== -1) {
@@ -55,6 +56,7 @@ export class AclLog {
     this.#entries.unshift({
       ...refusal,
       object,
+      userName,
       id: this.#nextId++,
       count: 1,
       createdMs: nowMs,
@@ -71,4 +73,9 @@ export class AclLog {
   clear(): void {
     this.#entries = [];
   }
+}
+
+/** A slice of a string would keep the whole string in memory. */
+function shortCopy(text: string): string {
+  return text.length <= OBJECT_MAX ? text : text.slice(0, OBJECT_MAX).split('').join('');
 }

@@ -69,7 +69,19 @@ export const METRICS = {
   connectionsTotal: { type: 'counter', help: 'Client connections accepted.' },
   rejectedConnectionsTotal: {
     type: 'counter',
-    help: 'Client connections refused because maxConnections was reached.',
+    help: 'Client connections refused because max-connections or the client memory limit was reached.',
+  },
+  evictedClientsTotal: {
+    type: 'counter',
+    help: 'Client connections closed because all clients together exceeded their memory limit.',
+  },
+  clientMemoryBytes: {
+    type: 'gauge',
+    help: 'Memory used by client connections, their buffers, subscriptions and tracked keys.',
+  },
+  clientMemoryLimitBytes: {
+    type: 'gauge',
+    help: 'Current limit of client_memory_bytes; it is higher while the keyspace is not full. 0: none.',
   },
   forwardedConnections: {
     type: 'gauge',

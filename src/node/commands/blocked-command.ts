@@ -10,6 +10,7 @@ import type { KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { INT64_MAX } from '#node/resp/number.ts';
+import { mayHoldKeys } from './memory-limits.ts';
 import type { CommandContext } from './spec.ts';
 
 /** That effects are on so many disks. */
@@ -55,7 +56,7 @@ export function answerOrBlock(
 ): void {
   if (command.tryAnswer(context)) return;
   if (!context.session.mayBlock) command.giveUp(context);
-  else context.session.block(command, timeoutMs);
+  else if (mayHoldKeys(context, context.args.count)) context.session.block(command, timeoutMs);
 }
 
 /**

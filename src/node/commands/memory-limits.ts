@@ -36,17 +36,19 @@ type Context = Pick<CommandContext, 'keyspace' | 'node' | 'session'>;
 
 /**
  * The error for a write that adds `growthBytes` to the keyspace and `effectBytes` to the log; null if it fits.
+ * @param addedBytes the part of `growthBytes` that is already in the arena.
  */
 export function writeRefusal(
   { keyspace, node, session }: Context,
   growthBytes: number,
   effectBytes: number,
+  addedBytes = 0,
 ): string | null {
   const { writeBytes, overshootBytes } = session.limits;
   if (keyspace.effects.length + effectBytes > writeBytes) return MEMORY_ERRORS.write(writeBytes);
   const { maxmemoryBytes } = node.settings;
   if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
-  const excessBytes = growthBytes - overshootBytes;
+  const excessBytes = growthBytes - addedBytes - overshootBytes;
   const fits =
     keyspace.memoryBytes + excessBytes <= maxmemoryBytes &&
     !holdsTooMuch(keyspace, maxmemoryBytes, excessBytes);
@@ -77,6 +79,31 @@ export function mayWrite(context: CommandContext, growthBytes: number, effectByt
   const error = writeRefusal(context, growthBytes, effectBytes);
   if (error !== null) context.reply.error(error);
   return error === null;
+}
+
+/**
+ * For commands that Redis allows above `maxmemory` although they take memory, such as RENAME and XREADGROUP. They may
+ * run until the overshoot is used up. Returns false with the error written.
+ */
+export function mayGrow(context: CommandContext): boolean {
+  if (roomToGrow(context) > 0) return true;
+  context.reply.error(ERRORS.outOfMemory);
+  return false;
+}
+
+/** The bytes that such a command may add. */
+export function roomToGrow({ keyspace, node, session }: Context): number {
+  const { maxmemoryBytes } = node.settings;
+  if (maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
+  return maxmemoryBytes + session.limits.overshootBytes - keyspace.memoryBytes;
+}
+
+/**
+ * The reply is too large to be sent, so the command must not remove or deliver the elements in it. A transaction runs
+ * whole regardless.
+ */
+export function replyIsLost({ reply, session }: CommandContext): boolean {
+  return reply.overflowed && !session.inTransaction;
 }
 
 /** Size of the effects that add or remove `count` elements with `bytes` of content. Each effect repeats the key. */

@@ -80,6 +80,8 @@ export interface SessionPort {
 
   beginTransaction(): void;
   discardTransaction(): void;
+  /** Memory of the watched keys, in bytes. */
+  readonly watchBytes: number;
   /** WATCH of bytes[start, end). */
   watch(bytes: Uint8Array, start: number, end: number): void;
   unwatch(): void;

@@ -82,12 +82,21 @@ export function sizedDefaults(options: Options, containerBytes: number): Partial
     Math.min(LIMITS[key].default ?? 0, Math.floor(spare * fraction));
   return {
     memoryLimit,
+    maxBatchBytes: Math.min(
+      options.maxInFlightBytes,
+      Math.max(MIB, share('maxBatchBytes', 1 / 128)),
+    ),
     maxInFlightBytes: Math.max(maxBatchBytes, share('maxInFlightBytes', 1 / 8)),
-    maxLogCacheBytes: share('maxLogCacheBytes', 1 / 4),
+    maxLogCacheBytes: share('maxLogCacheBytes', 1 / 8),
     maxWithheldReplyBytes: share('maxWithheldReplyBytes', 1 / 4),
     maxSubscriptionBytes: share('maxSubscriptionBytes', 1 / 4),
     peerMaxQueuedBytes: Math.max(8 * maxBatchBytes, share('peerMaxQueuedBytes', 1 / 2)),
   };
+}
+
+/** The most data that a member with this `maxmemory` accepts, and therefore must be able to load. */
+export function loadableBytes(maxmemory: number): number {
+  return maxmemory + budgetOf({ memoryLimit: memoryLimitFor(maxmemory), maxmemory }).overshootBytes;
 }
 
 /**

@@ -46,6 +46,8 @@ export interface ClientListenerOptions {
   readonly tls: TlsFiles | null;
   readonly clientAuth: 'none' | 'optional' | 'required';
   readonly maxConnections: number;
+  /** Does the memory budget allow this many more connections? Absent: it always does. */
+  readonly hasMemoryFor?: (count: number) => boolean;
   /** Of connections that are accepted from now on; 0: off. */
   readonly keepAliveSeconds: () => number;
   /** Longest TLS handshake. Default 10000. */
@@ -180,7 +182,9 @@ export class ClientListener {
   /** For one whose handshake has yet to begin. */
   #hasRoomFor(socket: Socket): boolean {
     const sockets = this.#rawSockets + (this.#takers?.sockets ?? 0);
-    if (sockets >= this.#options.maxConnections + HANDSHAKE_ALLOWANCE) {
+    const handshakes = sockets - this.stats.open - HANDSHAKE_ALLOWANCE;
+    const lacksMemory = handshakes > 0 && this.#options.hasMemoryFor?.(handshakes) === false;
+    if (lacksMemory || sockets >= this.#options.maxConnections + HANDSHAKE_ALLOWANCE) {
       this.stats.rejected++;
       socket.destroy();
       return false;
@@ -220,7 +224,8 @@ export class ClientListener {
     connection: HeldConnection,
     open: (connection: HeldConnection) => ClientHandler = (one) => this.#clients.open(one),
   ): void {
-    if (this.stats.open >= this.#options.maxConnections) {
+    const { maxConnections, hasMemoryFor } = this.#options;
+    if (this.stats.open >= maxConnections || hasMemoryFor?.(1) === false) {
       this.stats.rejected++;
       connection.begin(DEAF, () => undefined);
       connection.send(TOO_MANY, 0, TOO_MANY.length);

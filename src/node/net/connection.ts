@@ -14,6 +14,7 @@ import type { HeldConnection } from './held-connection.ts';
 import { hostAndPort } from './host-and-port.ts';
 import type { Origin } from './introduction.ts';
 import { RawStream } from './raw-stream.ts';
+import { StreamWriter } from './stream-writer.ts';
 
 /**
  * How long a client may take to close his end when he has been sent everything. Who rests in a pool does not look, and
@@ -29,12 +30,6 @@ const READ_BUFFER_BYTES = 64 * 1024;
  */
 const READ_BUFFER = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
-
-/** Up to here a string is the cheaper copy of bytes for a stream: it needs no memory outside of the heap. */
-const STRING_BYTES = 16 * 1024;
-type Latin1Slice = (this: Uint8Array, start: number, end: number) => string;
-/** Native method of Buffer; works on any Uint8Array, without a Buffer being made of it. */
-const { latin1Slice } = Buffer.prototype as unknown as { readonly latin1Slice: Latin1Slice };
 
 /** What the listener says of a connection. */
 export interface ConnectionIdentity {
@@ -69,8 +64,8 @@ export class Connection implements HeldConnection {
   readonly #closeTimeoutMs: number;
   /** What reads the socket; null: its stream. */
   readonly #reader: RawStream | null;
-  /** What writes it; null: its stream, also with TLS, which takes one write at a time. */
-  readonly #writer: RawStream | null;
+  /** TLS takes one write at a time, so it needs the socket's stream. */
+  readonly #writer: RawStream | StreamWriter;
   #handler: ClientHandler | null = null;
   #state: 'open' | 'closing' | 'closed' = 'open';
   /** The client will send no more. */
@@ -93,7 +88,7 @@ export class Connection implements HeldConnection {
     this.gone = new Promise((resolve) => socket.once('close', () => resolve()));
     const raw = options.byStream ? null : RawStream.of(socket, () => this.#drained());
     this.#reader = raw;
-    this.#writer = socket instanceof TLSSocket ? null : raw;
+    this.#writer = socket instanceof TLSSocket || raw === null ? new StreamWriter(socket) : raw;
   }
 
   /** Starts reading. */
@@ -136,10 +131,7 @@ export class Connection implements HeldConnection {
   send(bytes: Uint8Array, start: number, end: number): void {
     if (this.#state !== 'open' || end <= start) return;
     this.#stats.outputBytes += end - start;
-    if (this.#writer !== null) this.#writer.write(bytes, start, end);
-    else if (end - start > STRING_BYTES)
-      this.#socket.write(Buffer.from(bytes.subarray(start, end)));
-    else this.#socket.write(latin1Slice.call(bytes, start, end), 'latin1');
+    this.#writer.write(bytes, start, end);
   }
 
   get fd(): number {
@@ -149,7 +141,11 @@ export class Connection implements HeldConnection {
   }
 
   get bufferedBytes(): number {
-    return this.#writer === null ? this.#socket.writableLength : this.#writer.pendingBytes;
+    return this.#writer.pendingBytes;
+  }
+
+  get memoryBytes(): number {
+    return this.#writer.memoryBytes;
   }
 
   close(): void {

@@ -23,7 +23,7 @@ import { encodeIntroduction } from './introduction.ts';
 import type { PeerLinks } from './peers.ts';
 
 /** A side is not read while more than this waits for the other. */
-const MOST_WAITING_BYTES = 256 * 1024;
+const MOST_WAITING_BYTES = 64 * 1024;
 /**
  * Who takes nothing of what waits for him may have been given up by the member that serves him, which shows only when
  * that is read on: now and then a part more is, up to a limit.
@@ -120,6 +120,10 @@ class Passage implements Way {
       writeFrame(frame, FRAME_CLIENT, introduction);
       this.#far.send(frame.bytes, 0, frame.length);
     });
+  }
+
+  get bufferedBytes(): number {
+    return this.#far.bufferedBytes;
   }
 
   take(first: Uint8Array): void {

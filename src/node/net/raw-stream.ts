@@ -57,10 +57,15 @@ function findBinding(): StreamBinding | null {
 
 const binding = findBinding();
 
+/** Memory of a write that waits for the kernel, besides its bytes: the request, its buffer object and its callbacks. */
+export const PENDING_WRITE_BYTES = 1024;
+
 /** One socket's way around its stream. */
 export class RawStream {
   /** Bytes that the kernel has not taken yet. */
   pendingBytes = 0;
+  /** Memory of those bytes. A client that never reads can cause very many small writes. */
+  memoryBytes = 0;
   readonly #binding: StreamBinding;
   readonly #socket: Socket;
   readonly #handle: Handle;
@@ -172,8 +177,10 @@ export class RawStream {
   /** The kernel has not taken all of the bytes; the event loop goes on with them. */
   #await(request: WriteRequest, bytes: number, onTaken: () => void): void {
     this.pendingBytes += bytes;
+    this.memoryBytes += bytes + PENDING_WRITE_BYTES;
     request.oncomplete = (status) => {
       this.pendingBytes -= bytes;
+      this.memoryBytes -= bytes + PENDING_WRITE_BYTES;
       if (status !== 0) this.#socket.destroy();
       onTaken();
     };

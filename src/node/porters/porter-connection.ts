@@ -2,6 +2,7 @@
 import { invariant } from '#base/invariant.ts';
 import type { ConnectionIdentity } from '#node/net/connection.ts';
 import type { HeldConnection } from '#node/net/held-connection.ts';
+import { PENDING_WRITE_BYTES } from '#node/net/raw-stream.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
 
@@ -38,6 +39,9 @@ export class PorterConnection implements HeldConnection {
   #unconfirmed = 0;
   /** So many of them it was asked for; 0: it was not. */
   #asked = 0;
+  /** The same two counts in writes. */
+  #unconfirmedWrites = 0;
+  #askedWrites = 0;
 
   constructor(options: PorterConnectionOptions) {
     this.id = options.id;
@@ -69,11 +73,18 @@ export class PorterConnection implements HeldConnection {
     this.#stats.outputBytes += end - start;
     this.#tell(BYTES, bytes, start, end);
     this.#unconfirmed += end - start;
+    this.#unconfirmedWrites++;
     if (this.#asked === 0 && this.#unconfirmed > ASK_BYTES) this.#ask();
   }
 
   get bufferedBytes(): number {
     return this.#asked === 0 ? 0 : this.#unconfirmed;
+  }
+
+  get memoryBytes(): number {
+    return this.#asked === 0
+      ? 0
+      : this.#unconfirmed + this.#unconfirmedWrites * PENDING_WRITE_BYTES;
   }
 
   close(): void {
@@ -116,6 +127,7 @@ export class PorterConnection implements HeldConnection {
   /** The kernel has what was asked for. */
   taken(): void {
     this.#unconfirmed -= this.#asked;
+    this.#unconfirmedWrites -= this.#askedWrites;
     this.#asked = 0;
     if (this.#state !== 'open') return;
     if (this.#unconfirmed > ASK_BYTES) this.#ask();
@@ -139,6 +151,7 @@ export class PorterConnection implements HeldConnection {
 
   #ask(): void {
     this.#asked = this.#unconfirmed;
+    this.#askedWrites = this.#unconfirmedWrites;
     this.#say(ASK);
   }
 

@@ -22,9 +22,16 @@ export class RdbInput {
   end: number;
   /** The length read last is none: it says what a string is encoded as. */
   #isEncoding = false;
+  readonly #longestStringBytes: number;
 
   /** Reads bytes[start, end). */
-  constructor(bytes: Uint8Array, start: number, end: number) {
+  constructor(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    longestStringBytes = LONGEST_STRING_BYTES,
+  ) {
+    this.#longestStringBytes = longestStringBytes;
     this.bytes = bytes;
     this.view = viewOf(bytes);
     this.at = start;
@@ -119,7 +126,7 @@ export class RdbInput {
   #compressed(piece: Piece): void {
     const packedLength = this.length();
     const length = this.length();
-    if (length > LONGEST_STRING_BYTES) throw new TooLargeError('a string is too long');
+    if (length > this.#longestStringBytes) throw new TooLargeError('a string is too long');
     const start = this.skip(packedLength);
     decompress(this.bytes, start, start + packedLength, length, piece);
   }

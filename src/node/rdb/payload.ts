@@ -38,8 +38,17 @@ export function isPayload(bytes: Uint8Array, start: number, end: number): boolea
   );
 }
 
-/** Reads the value of a payload. Throws DamagedError and TooLargeError. */
-export function readPayload(bytes: Uint8Array, start: number, end: number, to: ValueTaker): void {
-  const input = new RdbInput(bytes, start, end - FOOTER_BYTES);
+/**
+ * Reads the value of a payload. Throws DamagedError and TooLargeError.
+ * @param longestStringBytes the limit of a compressed string's expanded length.
+ */
+export function readPayload(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  to: ValueTaker,
+  longestStringBytes?: number,
+): void {
+  const input = new RdbInput(bytes, start, end - FOOTER_BYTES, longestStringBytes);
   readValue(input, input.uint8(), to);
 }

@@ -35,6 +35,11 @@ export class Arguments {
     return bytes;
   }
 
+  /** Memory of the table of ranges, in bytes. */
+  get rangeBytes(): number {
+    return this.#ranges.length * 4;
+  }
+
   /** No arguments, into `bytes`. */
   reset(bytes: Uint8Array): void {
     this.bytes = bytes;

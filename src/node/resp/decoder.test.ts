@@ -189,7 +189,7 @@ test('a request beyond the query buffer limit is refused', () => {
   const input = fromLatin1(`*1\r\n$900\r\n${'a'.repeat(200)}`);
   decoder.feed(input, 0, input.length);
   expect(decoder.next()).toBe('error');
-  expect(decoder.error).toBe('ERR Protocol error: request exceeds the query buffer limit');
+  expect(decoder.error).toMatch(/^ERR Protocol error: request exceeds the query buffer limit/);
 });
 
 test('input that was not asked for is kept by hold() and goes before what is fed later', () => {

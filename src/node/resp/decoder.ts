@@ -15,7 +15,7 @@
 import { discardLarge } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Arguments } from './arguments.ts';
-import { PROTOCOL_ERRORS } from './errors.ts';
+import { MEMORY_ERRORS, PROTOCOL_ERRORS } from './errors.ts';
 import { splitInline } from './inline.ts';
 import { parseInt64 } from './number.ts';
 
@@ -26,6 +26,8 @@ export interface DecoderLimits {
   readonly argumentCount: number;
   /** Most bytes of one request that has not arrived whole (`client-query-buffer-limit`). */
   readonly requestBytes: number;
+  /** The limits come from the member's memory budget, so more memory would raise them. */
+  readonly isBudget?: boolean;
 }
 
 export const DEFAULT_DECODER_LIMITS: DecoderLimits = {
@@ -36,6 +38,8 @@ export const DEFAULT_DECODER_LIMITS: DecoderLimits = {
 
 /** Longest inline command or count line (Redis: PROTO_INLINE_MAX_SIZE). */
 const LINE_BYTES = 64 * 1024;
+/** Each argument counts this much toward the request limit besides its bytes: it takes memory even if it is empty. */
+const ARGUMENT_BYTES = 16;
 const UNAUTHENTICATED_ARGUMENTS = 10;
 const UNAUTHENTICATED_BULK_BYTES = 16384;
 
@@ -133,6 +137,11 @@ export class RequestDecoder {
   /** Bytes of input that are not part of a complete argument; with all that came along while a command of it runs. */
   get bufferedBytes(): number {
     return this.#end - (this.#held ? this.#at : this.#from);
+  }
+
+  /** Memory that the decoder holds, in bytes. */
+  get memoryBytes(): number {
+    return this.#own.length + this.args.rangeBytes;
   }
 
   /** Room in the decoder's own buffer. */
@@ -363,8 +372,16 @@ export class RequestDecoder {
       return this.#fail(PROTOCOL_ERRORS.expectedDollar(String.fromCharCode(type)));
     }
     const length = parseInt64(this.#source, this.#at + 1, lineEnd);
-    if (length === undefined || length < 0 || length > this.#limits.bulkBytes) {
-      return this.#fail(PROTOCOL_ERRORS.invalidBulk);
+    if (length === undefined || length < 0) return this.#fail(PROTOCOL_ERRORS.invalidBulk);
+    const { bulkBytes } = this.#limits;
+    if (length > bulkBytes) {
+      const fitsRedis =
+        this.#limits.isBudget === true &&
+        this.#authenticated &&
+        length <= DEFAULT_DECODER_LIMITS.bulkBytes;
+      return this.#fail(
+        fitsRedis ? MEMORY_ERRORS.argument(bulkBytes) : PROTOCOL_ERRORS.invalidBulk,
+      );
     }
     if (length > UNAUTHENTICATED_BULK_BYTES && !this.#authenticated) {
       return this.#fail(PROTOCOL_ERRORS.unauthenticatedBulk);
@@ -432,8 +449,12 @@ export class RequestDecoder {
 
   /** Input is used up inside a command: keeps what there is of it. */
   #suspend(): Decoded {
-    if (this.heldBytes > this.#limits.requestBytes)
-      return this.#fail(PROTOCOL_ERRORS.requestTooBig);
+    const begun = this.#missing > 0;
+    // an argument counts in full as soon as its length is known
+    const announced = begun ? this.#at - this.#commandStart + this.#bulkLength : 0;
+    const bytes =
+      Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
+    if (bytes > this.#limits.requestBytes) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
     const wasteful = this.#own.length > ROOMY_BYTES && this.heldBytes < this.#own.length / 4;
     if (wasteful || !this.#held) this.#keep();
     return 'more';
@@ -455,7 +476,7 @@ export class RequestDecoder {
     let target = this.#own;
     if (need > this.#own.length) {
       const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2;
-      let capacity = Math.max(need, this.#own.length * 2);
+      let capacity = Math.max(need, Math.min(this.#own.length * 2, this.#limits.requestBytes));
       if (need <= wanted) capacity = Math.min(capacity, wanted);
       target = new Uint8Array(capacity);
       target.set(this.#own.subarray(start, this.#end));

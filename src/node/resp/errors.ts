@@ -84,7 +84,8 @@ export const ERRORS = {
   countNotPositive: 'ERR count should be greater than 0',
   moreKeysThanArguments: "ERR Number of keys can't be greater than number of args",
   /** Redis has no such limit: it gathers until memory ends. */
-  resultTooLarge: 'ERR result exceeds maximum allowed size',
+  resultTooLarge:
+    'ERR result exceeds maximum allowed size; work on smaller parts or give the member more memory',
 
   // Sorted sets
   scoreNotNumber: 'ERR resulting score is not a number (NaN)',
@@ -284,8 +285,10 @@ export const ERRORS = {
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
   notAllowedInCluster: (name: string): string => `ERR ${name} is not allowed in cluster mode`,
   /** Redis has no such limit: there an element costs the log nothing but itself. */
+  noMemoryToProxy:
+    'ERR max number of clients reached: this replica has no memory for another proxied connection; connect to the primary',
   tooManyForKey:
-    'ERR too many elements for so long a key: its length times their number exceeds client-query-buffer-limit',
+    'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
   outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
   /** With the prefix that clients know for "no more writes for now". */
   diskFull:
@@ -343,6 +346,8 @@ export const ERRORS = {
   noSuchClient: 'ERR No such client',
   monitorInMulti: "ERR MONITOR isn't allowed for DENY BLOCKING client",
   monitorReadsNothing: "ERR Replica can't interact with the keyspace",
+  trackingTooManyPrefixes: (limit: number): string =>
+    `ERR too many prefixes: the limit is ${limit} for one connection; use fewer, shorter prefixes`,
   trackingOneRedirect: 'ERR A client can only redirect to a single other client',
   trackingNoClient: 'ERR The client ID you want redirect to does not exist',
   trackingPrefixNeedsBroadcast: 'ERR PREFIX option requires BCAST mode to be enabled',
@@ -405,7 +410,8 @@ export const ERRORS = {
     }[denial];
     return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${reason}`;
   },
-  transactionTooBig: 'ERR Protocol error: transaction exceeds the query buffer limit',
+  transactionTooBig:
+    'ERR Protocol error: transaction exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
 } as const;
 
 /** The errors after which the connection is closed (Redis' networking.c). */
@@ -420,7 +426,8 @@ export const PROTOCOL_ERRORS = {
   invalidBulk: 'ERR Protocol error: invalid bulk length',
   unauthenticatedBulk: 'ERR Protocol error: unauthenticated bulk length',
   /** Redis closes without a word here (client-query-buffer-limit); we say why. */
-  requestTooBig: 'ERR Protocol error: request exceeds the query buffer limit',
+  requestTooBig:
+    'ERR Protocol error: request exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
 } as const;
 
 /** Refusals by the memory budget. Each names the limit and the fix; sizes are in bytes. */

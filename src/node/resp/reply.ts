@@ -31,6 +31,8 @@ const INITIAL_BYTES = 256;
 const KEPT_BYTES = 16 * 1024;
 /** Replies that wait on one connection never take more than this (rule W9). */
 const MOST_BYTES = 1024 * 1024 * 1024;
+/** Beyond this the buffer grows in larger steps: untouched pages take no memory, but each copy does. */
+const LARGE_BYTES = 4 * 1024 * 1024;
 /** Room for a type byte, 20 digits and a line end. */
 const HEADER_BYTES = 24;
 
@@ -39,25 +41,28 @@ const SHORT_BYTES = 16;
 /** Numbers below this are printed with 32-bit arithmetic. */
 const SMALL_LIMIT = 1_000_000_000;
 
+const PRINTABLE_ASCII = /^[ -~]*$/;
+
 const aside = new Uint8Array(64);
 
 export class ReplyWriter {
   bytes = new Uint8Array(INITIAL_BYTES);
   length = 0;
   /**
-   * A reply went past the limit (1 GiB, or what the constructor was given). Nothing is written any more; the
-   * owner must close the connection, as what was written may end within a reply.
+   * A reply exceeded {@link mostBytes}. Nothing more is written, and the buffer may end within a reply, so the owner
+   * must discard that reply.
    */
   overflowed = false;
   /** The connection's protocol; HELLO changes it. */
   protocol: 2 | 3 = 2;
+  /** The limit of {@link length}. */
+  mostBytes: number;
   #view = new DataView(this.bytes.buffer);
-  readonly #mostBytes: number;
   readonly #keptBytes: number;
 
   /** @param keptBytes a buffer larger than this is dropped when it has been emptied. */
   constructor(mostBytes = MOST_BYTES, keptBytes = KEPT_BYTES) {
-    this.#mostBytes = mostBytes;
+    this.mostBytes = mostBytes;
     this.#keptBytes = keptBytes;
   }
 
@@ -77,6 +82,12 @@ export class ReplyWriter {
   truncate(length: number): void {
     invariant(length >= 0 && length <= this.length, 'truncate() goes back');
     this.length = length;
+  }
+
+  /** Replaces everything written from `from` on with an error. It does not undo an overflow. */
+  replaceWithError(from: number, text: string): void {
+    this.truncate(from);
+    this.error(text);
   }
 
   /** Drops the first `count` bytes: they have been sent. */
@@ -118,6 +129,13 @@ export class ReplyWriter {
 
   /** An error: a text of ERRORS (or one like it). Line ends inside become spaces, as in Redis. */
   error(text: string): void {
+    // without a temporary buffer, which a flood of refused commands would turn into garbage
+    if (PRINTABLE_ASCII.test(text)) {
+      this.#ascii('-');
+      this.#ascii(text);
+      this.#ascii('\r\n');
+      return;
+    }
     const clean = /[\r\n]/.test(text)
       ? text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ')
       : text;
@@ -382,13 +400,14 @@ export class ReplyWriter {
 
   #makeRoom(count: number): boolean {
     const need = this.length + count;
-    if (need > this.#mostBytes || this.overflowed) {
+    if (need > this.mostBytes || this.overflowed) {
       this.overflowed = true;
       return false;
     }
     let capacity = this.bytes.length * 2;
     while (capacity < need) capacity *= 2;
-    const grown = new Uint8Array(Math.min(capacity, this.#mostBytes));
+    if (capacity > LARGE_BYTES) capacity *= 4;
+    const grown = new Uint8Array(Math.min(capacity, this.mostBytes));
     grown.set(this.bytes.subarray(0, this.length));
     this.#use(grown);
     return true;

@@ -3,16 +3,22 @@ import { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
+import { connectionBytes, type MemoryShare, type MemoryUser } from '#node/session/client-memory.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { answer, needsPrimary } from './requests.ts';
 import type { Sentinel } from './sentinel.ts';
 
 /** Requests are short, and so are their answers. */
 const LIMITS = { bulkBytes: 16 * 1024, argumentCount: 64, requestBytes: 64 * 1024 };
-/** Who leaves more unread is not read from; a subscriber who does so is closed. */
+/** The requests of a client that leaves more than this unread wait until it has read its replies. */
+const MOST_UNSENT_BYTES = 64 * 1024;
+/** Requests that are answered in one go. Anyone can connect, and must not keep the member from its own clients. */
+const REQUESTS_AT_ONCE = 32;
+/** A subscriber that leaves more than this unread is closed. */
 const MOST_UNREAD_BYTES = 1024 * 1024;
 
-export class SentinelClient implements ClientHandler {
+export class SentinelClient implements ClientHandler, MemoryUser {
+  readonly noEvict = false;
   readonly subscribed = new Subscribed();
   readonly reply = new ReplyWriter();
   readonly connection: ClientConnection;
@@ -23,10 +29,23 @@ export class SentinelClient implements ClientHandler {
   /** A question that waits for a primary, and until when. */
   #question: Arguments | null = null;
   #untilMs = 0;
+  readonly #memory: MemoryShare;
 
   constructor(sentinel: Sentinel, connection: ClientConnection) {
     this.sentinel = sentinel;
     this.connection = connection;
+    this.#memory = sentinel.options.clientMemory.open(this, connectionBytes(connection));
+  }
+
+  get bufferBytes(): number {
+    const questionBytes = this.#question?.bytes.length ?? 0;
+    const held = this.#decoder.memoryBytes + this.reply.bytes.length + this.name.length;
+    return held + questionBytes + (this.connection.memoryBytes ?? this.connection.bufferedBytes);
+  }
+
+  evict(): void {
+    this.#decoder.close();
+    this.connection.destroy();
   }
 
   get protocol(): 2 | 3 {
@@ -36,14 +55,21 @@ export class SentinelClient implements ClientHandler {
   data(bytes: Uint8Array, start: number, end: number): void {
     this.#decoder.feed(bytes, start, end);
     this.#read();
-    this.#decoder.hold();
   }
 
   drained(): void {
-    if (this.#question === null) this.connection.resume();
+    this.#memory.measure();
+    this.resume();
+  }
+
+  resume(): void {
+    if (this.#read()) this.connection.resume();
   }
 
   closed(): void {
+    this.#memory.close();
+    this.#decoder.close();
+    this.sentinel.deferred.delete(this);
     this.sentinel.waiting.delete(this);
     this.sentinel.subscriptions.forget(this);
   }
@@ -63,32 +89,40 @@ export class SentinelClient implements ClientHandler {
     this.#question = null;
     sentinel.waiting.delete(this);
     answer(this, question);
-    this.#read();
-    this.#decoder.hold();
-    if (this.#question === null) this.connection.resume();
+    this.resume();
   }
 
-  #read(): void {
+  /** Answers as many requests as it may. True if it needs more input; otherwise the socket is paused or closing. */
+  #read(): boolean {
+    const needsInput = this.#answerRequests();
+    this.#send();
+    this.#decoder.hold();
+    if (!needsInput) this.connection.pause();
+    this.#memory.update();
+    return needsInput;
+  }
+
+  #answerRequests(): boolean {
     const { reply, connection, sentinel } = this;
-    while (this.#question === null) {
+    for (let count = 0; this.#question === null && this.#decoder.error === ''; count++) {
+      if (connection.bufferedBytes > MOST_UNSENT_BYTES || this.#memory.waitIfOver()) break;
+      if (count === REQUESTS_AT_ONCE) {
+        sentinel.deferred.add(this);
+        break;
+      }
       const read = this.#decoder.next();
-      if (read === 'more') break;
+      if (read === 'more') return true;
       const { args } = this.#decoder;
       if (read === 'error') {
         reply.error(this.#decoder.error);
-        this.#send();
-        connection.close();
-        return;
-      }
-      if (needsPrimary(args) && !sentinel.hasPrimary) {
+        this.leave();
+      } else if (needsPrimary(args) && !sentinel.hasPrimary) {
         this.#question = args.copy();
         this.#untilMs = sentinel.options.clock.monotonicMs() + sentinel.options.patienceMs;
         sentinel.waiting.add(this);
-        connection.pause();
       } else answer(this, args);
     }
-    this.#send();
-    if (connection.bufferedBytes > MOST_UNREAD_BYTES) connection.pause();
+    return false;
   }
 
   #send(): void {

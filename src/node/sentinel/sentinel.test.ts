@@ -1,4 +1,5 @@
 /** What Sentinel clients are told while the primary changes; test/conformance compares answers with a real Sentinel. */
+import { ClientMemory } from '#node/session/client-memory.ts';
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
@@ -62,6 +63,12 @@ class Shard {
     clock: { monotonicMs: () => this.nowMs, wallMs: () => 0 },
     patienceMs: PATIENCE_MS,
     maxSubscriptionBytes: 2000,
+    clientMemory: new ClientMemory(() => ({
+      clientBytes: Infinity,
+      replyBytes: 0,
+      unusedBytes: 0,
+      sharedBytes: 0,
+    })),
     descriptor: () => this.descriptor,
     primary: () => this.primary,
   });

@@ -10,6 +10,7 @@ import type { Clock } from '#base/clock.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
+import type { ClientMemory } from '#node/session/client-memory.ts';
 import type { ClientConnection, Clients } from '#node/shard/ports.ts';
 import type { ServerFacts } from './answers.ts';
 import { SentinelClient } from './sentinel-client.ts';
@@ -23,6 +24,8 @@ export interface SentinelOptions {
   readonly patienceMs: number;
   /** What subscriptions of all clients together may take. */
   readonly maxSubscriptionBytes: number;
+  /** The member's account of client memory. */
+  readonly clientMemory: ClientMemory;
   readonly descriptor: () => ShardDescriptor;
   /** memberId of the primary; '' while this member knows of none. */
   readonly primary: () => string;
@@ -33,6 +36,8 @@ export interface SentinelOptions {
  * good when it is told while it asks. Who subscribes meanwhile knows the new primary already, and is not told.
  */
 const TELL_AFTER_MS = 500;
+/** Deferred clients that continue at each tick. */
+const RESUMED_IN_A_TICK = 4;
 
 interface News {
   readonly dueMs: number;
@@ -47,6 +52,8 @@ export class Sentinel implements Clients {
   readonly subscriptions = new Subscriptions<SentinelClient>();
   /** Whose question waits for a primary. */
   readonly waiting = new Set<SentinelClient>();
+  /** Clients with more requests than are answered in one go, in the order in which they continue. */
+  readonly deferred = new Set<SentinelClient>();
   view: ShardView;
   /** What subscribers have heard of, or will have when they have the news. */
   #told: ShardView;
@@ -78,7 +85,17 @@ export class Sentinel implements Clients {
       if (this.hasPrimary) this.#tell();
     }
     for (const client of this.waiting) client.goOn();
+    if (this.deferred.size > 0) this.#resumeDeferred();
     if (this.#news.length > 0) this.#sendNews();
+  }
+
+  #resumeDeferred(): void {
+    let left = RESUMED_IN_A_TICK;
+    for (const client of this.deferred) {
+      if (left-- === 0) return;
+      this.deferred.delete(client);
+      client.resume();
+    }
   }
 
   get hasPrimary(): boolean {

@@ -123,7 +123,7 @@ test('a key that its elements would repeat too often in the log is refused, alon
   const elements = Array.from({ length: 1000 }, (_, i) => i);
   const long = 'k'.repeat(2000);
   expect(client.send('SADD', long, ...elements)).toMatch(
-    /^-ERR too many elements for so long a key/,
+    /^-ERR key length multiplied by element count/,
   );
   expect(client.send('SADD', 'short', ...elements)).toBe(':1000\r\n');
   expect(client.send('SADD', long, 'one')).toBe(':1\r\n');

@@ -111,10 +111,11 @@ export function unknownSubcommand(args: Arguments, container: string): string {
 }
 
 /** One slot of all the keys of what is queued, {@link NO_SLOT} or {@link CROSS_SLOT}. */
-export function slotOfQueue({ entries, args }: Transaction, keyspace: Keyspace): number {
+export function slotOfQueue(transaction: Transaction, keyspace: Keyspace): number {
+  const { entries } = transaction;
   let slot = NO_SLOT;
   for (let at = 0; at < entries.length; at++) {
-    const next = slotOf(entries[at], args[at], keyspace);
+    const next = slotOf(entries[at], transaction.argsAt(at), keyspace);
     if (next === NO_SLOT) continue;
     if (next === CROSS_SLOT || (slot !== NO_SLOT && slot !== next)) return CROSS_SLOT;
     slot = next;

@@ -188,6 +188,8 @@ export abstract class ClientState {
 
   /** Sends this when what it waits for is committed, beside the replies. */
   abstract push(push: Push): void;
+  /** See `Pushes.accepts`. */
+  abstract acceptsPush(): boolean;
 
   answerAlways(): void {
     // of EXEC's answer this is only a part
@@ -272,7 +274,7 @@ export abstract class ClientState {
     if (this.#authenticated) {
       const user = users.find(before.name);
       if (user === undefined || !user.on) this.kill();
-      else this.#user = user;
+      else this.#become(user);
     } else {
       this.#user = users.default;
       this.authRequired = !users.isOpen;
@@ -314,6 +316,10 @@ export abstract class ClientState {
   discardTransaction(): void {
     this.transaction.close();
     this.unwatch();
+  }
+
+  get watchBytes(): number {
+    return this.transaction.watchBytes;
   }
 
   watch(bytes: Uint8Array, start: number, end: number): void {

@@ -14,6 +14,8 @@ export interface ClientConnection {
   send(bytes: Uint8Array, start: number, end: number): void;
   /** Bytes sent here and not yet taken by the kernel. */
   readonly bufferedBytes: number;
+  /** The memory that those bytes take; absent if it is the same. */
+  readonly memoryBytes?: number;
   /** Closes after everything queued has been sent. */
   close(): void;
   /** Closes at once. */
@@ -21,4 +23,9 @@ export interface ClientConnection {
   /** Stops and restarts reading from the socket (TCP pushes back on the client). */
   pause(): void;
   resume(): void;
+}
+
+/** Memory of the output that the kernel has not taken yet, in bytes. */
+export function unsentMemory(connection: ClientConnection): number {
+  return connection.memoryBytes ?? connection.bufferedBytes;
 }

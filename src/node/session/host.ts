@@ -20,6 +20,7 @@ import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { Monitors } from './monitors.ts';
 import type { Publisher } from './publisher.ts';
 import type { Caches } from './caches.ts';
+import type { ClientMemory } from './client-memory.ts';
 import type { Pushes, PushLimits } from './pushes.ts';
 import type { CommandStatistics } from './statistics.ts';
 import type { Runner } from './runner.ts';
@@ -81,6 +82,7 @@ export interface SessionHost {
   /** Client-side caches. The host calls its `broadcast` before it releases pushes, and `forgetAll` when it must. */
   readonly caches: Caches;
   readonly monitors: Monitors;
+  readonly clientMemory: ClientMemory;
   readonly lua: LuaParts;
   /** All connections by their ids. */
   readonly sessions: ReadonlyMap<number, Session>;

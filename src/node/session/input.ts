@@ -52,6 +52,9 @@ export class Input {
   setLimits(limits: SessionLimits, open: boolean): void {
     const requestBytes = open ? limits.queryBufferBytes : limits.unauthenticatedQueryBufferBytes;
     const { bulkBytes } = limits;
-    this.decoder.setLimits({ ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes }, open);
+    this.decoder.setLimits(
+      { ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes, isBudget: true },
+      open,
+    );
   }
 }

@@ -120,7 +120,9 @@ export class KeyLines {
       if (type === 'none' && line.orLost === 0) break;
       if (waiting.type !== type && !waiting.orLost) continue;
       if (!ask(waiting.session)) continue;
-      if (--left === 0) break;
+      // one large entry may be the reply to every reader of a stream
+      waiting.session.memory.measure();
+      if (--left === 0 || waiting.session.clientMemoryIsOver) return 0;
       type = typeOf(passingBytes(key), key.length);
     }
     return left;

@@ -16,6 +16,9 @@ import type { ClientConnection } from './connection.ts';
 import type { PushQueue } from './pushes.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, WithheldRanges } from './withheld.ts';
 
+/** With more than this in the shared buffer, a connection uses its own, so that it can write the largest reply. */
+const CROWDED_BYTES = 1024 * 1024;
+
 export class Output {
   /** Where the replies of now are written: the shared buffer or the own one. */
   writer: ReplyWriter;
@@ -84,6 +87,10 @@ export class Output {
       this.#from = shared.length;
       this.#onceEnd = shared.length;
       this.#end = shared.length;
+      if (shared.length > CROWDED_BYTES) {
+        this.#moveToOwn(this.#end);
+        return;
+      }
     } else if (shared.length !== this.#end) {
       // others have written since: what comes would not stand behind what is there
       this.#moveToOwn(this.#from);
@@ -110,6 +117,11 @@ export class Output {
   /** Pushes that come from now on leave after what the running command answers. */
   beforePushes(pushes: PushQueue): void {
     this.#turning = pushes;
+  }
+
+  /** The reply that is being written changes which pushes the connection gets, and may include earlier ones. */
+  get ordersPushes(): boolean {
+    return this.#turning !== null;
   }
 
   /** What was written since `from` is one reply; it waits for `index` (see withheld.ts). */
@@ -166,7 +178,11 @@ export class Output {
     const own = this.#own;
     if (own === null) return 0;
     const end = this.#withheld.take(index);
-    if (end <= 0) return 0;
+    if (end <= 0) {
+      // a reply that the client did not want may have made it large
+      if (own.length === 0) own.clear();
+      return 0;
+    }
     connection.send(own.bytes, 0, end);
     own.discardFront(end);
     this.#withheld.shift(end);
@@ -211,6 +227,11 @@ export class Output {
     return this.#own?.bytes.length ?? 0;
   }
 
+  /** Memory of the replies here. A large buffer counts only as far as it was written: untouched pages take none. */
+  get memoryBytes(): number {
+    return Math.max(this.bytes, this.capacity >>> 4);
+  }
+
   clear(): void {
     this.#from = this.#end;
     this.#onceEnd = this.#end;
@@ -231,6 +252,7 @@ export class Output {
     const shared = this.#shared;
     const own = (this.#own ??= new ReplyWriter());
     own.protocol = this.#protocol;
+    own.mostBytes = shared.mostBytes;
     own.raw(shared.bytes, start, this.#end);
     if (this.#onceEnd > start) this.#withheld.add(this.#onceEnd - start, LEAVES_AT_ONCE);
     if (this.#end > this.#onceEnd) this.#withheld.add(this.#end - start, WAITS_FOR_LEASE);

@@ -75,6 +75,7 @@ export class Publisher {
     let inResp2: Push | null = null;
     let inResp3: Push | null = null;
     for (const subscriber of subscribers) {
+      if (!subscriber.acceptsPush()) continue;
       if (subscriber.protocol === 2) {
         subscriber.push((inResp2 ??= this.#pushes.make(encode(2), awaited)));
       } else {

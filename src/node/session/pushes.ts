@@ -12,6 +12,7 @@
  */
 import type { Clock } from '#base/clock.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
+import { type ClientMemory, UNCOUNTED_BYTES } from './client-memory.ts';
 import type { Session } from './session.ts';
 import type { CommandStatistics } from './statistics.ts';
 import { LEAVES_AT_ONCE } from './withheld.ts';
@@ -51,6 +52,8 @@ export class Push {
   awaited: number;
   /** What it tells of was taken back: it leaves no more. */
   isVoid = false;
+  /** The first queue that got it. Its bytes are shared, so they count as memory of this queue only. */
+  owner: PushQueue | null = null;
 
   constructor(bytes: Uint8Array, awaited: number) {
     this.bytes = bytes;
@@ -62,6 +65,8 @@ export class Push {
 export class PushQueue {
   /** Bytes of them. */
   bytes = 0;
+  /** The memory that is attributed to this queue, in bytes; see {@link Push.owner}. */
+  ownBytes = 0;
   /** They leave after what waits for this: the reply that turned them on. */
   after = LEAVES_AT_ONCE;
   /** Monotonic time since which the backlog is above the soft limit; 0: it is not. */
@@ -80,6 +85,20 @@ export class PushQueue {
   add(push: Push): void {
     this.#pushes.push(push);
     this.bytes += push.bytes.length + OVERHEAD_BYTES;
+    push.owner ??= this;
+    this.ownBytes += this.#ownBytesOf(push);
+  }
+
+  #ownBytesOf({ bytes, owner }: Push): number {
+    return owner === this ? bytes.length + PUSH_OBJECT_BYTES : OVERHEAD_BYTES;
+  }
+
+  /** Drops all pushes. Their memory stays counted, because the running unit may still refer to them. */
+  overflow(): void {
+    const { ownBytes } = this;
+    this.clear();
+    this.ownBytes = ownBytes;
+    this.overflowed = true;
   }
 
   /** Takes the first push if it waits for at most `index`. */
@@ -94,6 +113,7 @@ export class PushQueue {
     const push = this.#pushes[this.#first];
     if (push.awaited > index) return null;
     this.bytes -= push.bytes.length + OVERHEAD_BYTES;
+    this.ownBytes -= this.#ownBytesOf(push);
     this.#first++;
     if (this.#pushes.length === 1) {
       // most often; the array keeps its room
@@ -112,6 +132,7 @@ export class PushQueue {
     this.#pushes.length = 0;
     this.#first = 0;
     this.bytes = 0;
+    this.ownBytes = 0;
   }
 }
 
@@ -119,6 +140,7 @@ export class PushQueue {
 export interface PushHost {
   readonly clock: Clock;
   readonly statistics: CommandStatistics;
+  readonly clientMemory: ClientMemory;
   readonly limits: { readonly pushes: PushLimits };
 }
 
@@ -193,11 +215,24 @@ export class Pushes {
     this.#undecided = pushes.concat(this.#undecided);
   }
 
+  /**
+   * Can the connection get another push? Ask before encoding one. If client memory is full, the connection would miss
+   * the push, so it is cut off.
+   */
+  accepts(session: Session): boolean {
+    const queue = (session.pushes ??= new PushQueue());
+    if (queue.overflowed || session.ended) return false;
+    if (!this.#host.clientMemory.isFull) return true;
+    this.#overflow(session, queue);
+    return false;
+  }
+
   /** Gives a connection a push; {@link release} sends it. */
   add(session: Session, push: Push): void {
-    const queue = (session.pushes ??= new PushQueue());
-    if (queue.overflowed || session.ended) return;
+    if (!this.accepts(session) || session.pushes === null) return;
+    const queue = session.pushes;
     queue.add(push);
+    if (queue.ownBytes > UNCOUNTED_BYTES) session.memory.measure();
     this.#news = true;
     if (!queue.awaited) {
       queue.awaited = true;
@@ -260,7 +295,9 @@ export class Pushes {
       return;
     }
     // a push must not overtake a reply that it may be about
-    if (session.output.holdsBack(index)) {
+    const mustWait = session.output.holdsBack(index);
+    // each socket takes a copy of a push that the queues share
+    if (mustWait || (this.#host.clientMemory.isOver && queue.bytes > UNCOUNTED_BYTES)) {
       this.#news = true;
       return;
     }
@@ -282,6 +319,7 @@ export class Pushes {
       joined.raw(push.bytes);
       this.#sendJoined(session);
     }
+    session.memory.measure();
     this.#judge(session, queue);
     if (queue.overflowed) this.#cut(session);
   }
@@ -297,18 +335,20 @@ export class Pushes {
     const { hardBytes, softBytes } = this.#host.limits.pushes;
     const bytes = backlog(session, queue);
     if (hardBytes > 0 && bytes > hardBytes) {
-      // not here: whoever makes the push may be going over the connections
-      queue.overflowed = true;
-      queue.clear();
-      this.#news = true;
-      if (!queue.awaited) {
-        queue.awaited = true;
-        this.#waiting.push(session);
-      }
+      this.#overflow(session, queue);
     } else if (softBytes > 0 && bytes > softBytes && queue.aboveSinceMs === 0) {
       queue.aboveSinceMs = this.#host.clock.monotonicMs();
       this.#above.add(session);
     }
+  }
+
+  /** The connection is cut off at the next release, because the caller may be iterating over connections. */
+  #overflow(session: Session, queue: PushQueue): void {
+    queue.overflow();
+    this.#news = true;
+    if (queue.awaited) return;
+    queue.awaited = true;
+    this.#waiting.push(session);
   }
 
   #cut(session: Session): void {

@@ -8,6 +8,7 @@
 import { invariant } from '#base/invariant.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
+import { unitRefusal } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import { checkRights, type DeniedAt } from '#node/commands/rights.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
@@ -238,7 +239,7 @@ export class Runner implements CommandContext {
     const { entries } = transaction;
     reply.array(entries.length);
     for (let at = 0; at < entries.length; at++) {
-      this.args = transaction.args[at];
+      this.args = transaction.argsAt(at);
       this.#callQueued(session, entries[at]);
     }
     this.args = args;
@@ -253,6 +254,12 @@ export class Runner implements CommandContext {
       const object = denial === 'command' ? entry.fullName : args.text(deniedAt.argument);
       session.logDenied(denial, object, args);
       this.reply.error(ERRORS.rightsChanged(denial));
+      this.#host.statistics.rejected[entry.id]++;
+      return;
+    }
+    const refusal = entry.isWrite ? unitRefusal(this, entry.denyOom) : null;
+    if (refusal !== null) {
+      this.reply.error(refusal);
       this.#host.statistics.rejected[entry.id]++;
       return;
     }

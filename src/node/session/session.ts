@@ -15,14 +15,16 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
+import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { RequestDecoder } from '#node/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { admit, admitKnown } from './admission.ts';
+import { connectionBytes, type MemoryShare, type MemoryUser } from './client-memory.ts';
 import { ClientState } from './client-state.ts';
-import type { ClientConnection } from './connection.ts';
+import { type ClientConnection, unsentMemory } from './connection.ts';
 import { describeSession } from './describe.ts';
 import type { SessionHost } from './host.ts';
 import { Input } from './input.ts';
@@ -32,14 +34,20 @@ import { endByError } from './refusals.ts';
 
 /** What a client has sent and was not run is never more: its parts have limits of their own. */
 const MOST_UNRUN_BYTES = 2 ** 31 - 1;
+/**
+ * The most output that a connection may leave unsent while client memory is tight. A socket reports that it has
+ * drained only if it held this much.
+ */
+const TIGHT_UNSENT_BYTES = 64 * 1024;
 
-export class Session extends ClientState implements SessionPort {
+export class Session extends ClientState implements SessionPort, MemoryUser {
   /** The host's notes: it will release this session at the end of the turn; its place among the withheld, or -1. */
   awaited = false;
   withheldAt = -1;
   /** Bytes of it that the host has added to its sum of withheld bytes. */
   countedBytes = 0;
   readonly input: Input;
+  readonly memory: MemoryShare;
   readonly #decoder: RequestDecoder;
   /** A command that the host wants later. */
   #parkedEntry: CommandEntry | null = null;
@@ -51,8 +59,13 @@ export class Session extends ClientState implements SessionPort {
   #consuming = false;
   #ended = false;
 
-  constructor(connection: ClientConnection, host: SessionHost) {
+  constructor(
+    connection: ClientConnection,
+    host: SessionHost,
+    fixedBytes = connectionBytes(connection),
+  ) {
     super(connection, host);
+    this.memory = host.clientMemory.open(this, fixedBytes);
     this.input = new Input(connection);
     this.#decoder = this.input.decoder;
     this.standingChanged();
@@ -66,9 +79,13 @@ export class Session extends ClientState implements SessionPort {
     this.lastInputMs = this.host.turnMs;
     this.host.statistics.countInput(end - start);
     this.#decoder.feed(bytes, start, end);
-    if (!this.input.stopped) this.#consume();
-    else if (this.blocked) this.input.wait();
+    if (!this.input.stopped) {
+      this.#consume();
+      return;
+    }
+    if (this.blocked) this.input.wait();
     else this.input.stop();
+    this.memory.update();
   }
 
   /** The client will send no more: closes when all has been answered. */
@@ -96,6 +113,7 @@ export class Session extends ClientState implements SessionPort {
     if (this.#ended) return;
     const { output } = this;
     this.host.statistics.countOutput(output.release(index, this.connection));
+    this.memory.measure();
     if (this.closing && output.empty) {
       this.connection.close();
       this.#end();
@@ -123,6 +141,10 @@ export class Session extends ClientState implements SessionPort {
 
   override push(push: Push): void {
     this.host.pushes.add(this, push);
+  }
+
+  override acceptsPush(): boolean {
+    return this.host.pushes.accepts(this);
   }
 
   /** Some reply is withheld: it does not leave at once. */
@@ -176,10 +198,35 @@ export class Session extends ClientState implements SessionPort {
   /** The socket is gone. */
   closed(): void {
     this.#end();
+    this.memory.close();
+  }
+
+  /** Also closes a socket that is still sending the last replies of a session that has ended. */
+  evict(): void {
+    this.connection.destroy();
+    this.#end();
+  }
+
+  get bufferBytes(): number {
+    const { output, pushes, tracking } = this;
+    const input = this.#decoder.memoryBytes + this.transaction.memoryBytes;
+    const unsent = output.memoryBytes + unsentMemory(this.connection);
+    let bytes = input + unsent;
+    if (pushes !== null) bytes += pushes.ownBytes;
+    if (tracking !== null) bytes += tracking.prefixBytes;
+    if (this.#parkedArgs !== null) bytes += this.#parkedArgs.bytes.length;
+    if (this.blockedEntry === null) return bytes;
+    return bytes + this.blockedArgs.bytes.length * 2 + this.blockedArgs.count * HEAP_BYTES_PER_KEY;
+  }
+
+  /** All clients together use more memory than they may. */
+  get clientMemoryIsOver(): boolean {
+    return this.host.clientMemory.isOver;
   }
 
   /** The connection's own buffer has run empty. */
   drained(): void {
+    this.memory.measure();
     if (!this.#waitsForHost) this.resume();
   }
 
@@ -199,6 +246,7 @@ export class Session extends ClientState implements SessionPort {
 
   protected override standingChanged(): void {
     this.input.setLimits(this.host.limits, !this.authRequired);
+    if (this.tracking !== null) this.host.caches.userChanged(this, this.tracking);
   }
 
   /** The host's limits have changed. */
@@ -236,6 +284,7 @@ export class Session extends ClientState implements SessionPort {
     unrun.raw(this.#decoder.takeRest());
     if (unrun.overflowed) this.connection.destroy();
     this.#end();
+    this.memory.close();
     return unrun.bytes.subarray(0, unrun.length);
   }
 
@@ -244,13 +293,13 @@ export class Session extends ClientState implements SessionPort {
    * `awaited` as the reply would have. If the command has changed keys, an error would wrongly report that it failed,
    * so the connection is closed.
    */
-  overflow(from: number, awaited = this.host.newestBatch, hasWritten = true): void {
+  overflow(from: number, awaited: number, hasWritten: boolean): void {
     const { output } = this;
     const { writer } = output;
-    writer.truncate(from);
     writer.overflowed = false;
-    if (!hasWritten) writer.error(MEMORY_ERRORS.reply(this.host.limits.replyBytes));
-    if (hasWritten || writer.overflowed) {
+    writer.replaceWithError(from, MEMORY_ERRORS.reply(this.host.limits.replyBytes));
+    if (hasWritten || writer.overflowed || output.ordersPushes) {
+      writer.truncate(from);
       writer.overflowed = false;
       this.cutOff();
       return;
@@ -268,7 +317,9 @@ export class Session extends ClientState implements SessionPort {
     output.begin();
     this.#retryParked();
     // what the kernel has not taken does not change meanwhile
-    const room = host.limits.withheldReplyBytes - this.connection.bufferedBytes;
+    const room = host.clientMemory.isOver
+      ? -1
+      : this.#mostUnsentBytes - this.connection.bufferedBytes;
     for (let done = 0; !this.closing && !this.#ended && !this.input.stopped; done++) {
       // keys of other databases have other names
       if ((done & (LOOK_AHEAD_EVERY - 1)) === 0 && this.database === 0) {
@@ -289,10 +340,14 @@ export class Session extends ClientState implements SessionPort {
     this.#consuming = false;
     if (this.#lastHeld && !this.input.stopped) this.closing = true;
     host.keyspace.forgetExpected();
-    if (this.#ended) return;
+    if (this.#ended) {
+      decoder.close();
+      return;
+    }
     if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.mostUnreadBytes)
       this.cutOff();
     else host.awaitTurn(this);
+    this.memory.update();
   }
 
   #retryParked(): void {
@@ -310,9 +365,17 @@ export class Session extends ClientState implements SessionPort {
   }
 
   #mustStop(): boolean {
-    if (this.host.overloaded) return true;
+    if (this.host.overloaded || this.memory.waitIfOver()) return true;
     const unsent = this.withheldBytes + this.connection.bufferedBytes;
-    return unsent > this.host.limits.withheldReplyBytes;
+    return unsent > this.#mostUnsentBytes;
+  }
+
+  get #mostUnsentBytes(): number {
+    const { clientMemory, limits } = this.host;
+    const { withheldReplyBytes } = limits;
+    return clientMemory.isTight
+      ? Math.min(withheldReplyBytes, TIGHT_UNSENT_BYTES)
+      : withheldReplyBytes;
   }
 
   #end(): void {

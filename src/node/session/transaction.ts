@@ -1,13 +1,42 @@
 /** MULTI's queue and WATCH's keys of one connection. */
-import { fromLatin1 } from '#base/bytes.ts';
+import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
+import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { nameIn, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
 import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#node/resp/arguments.ts';
 import { keyBytesInEffects } from './checks.ts';
 
-/** What a queued command costs beyond its bytes (two array entries and the ranges). */
-const COMMAND_OVERHEAD_BYTES = 128;
+/** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
+const ARGUMENT_BYTES = 24;
+
+/** The arguments of all queued commands in one buffer: objects for each command would take ten times their bytes. */
+class PackedArguments {
+  readonly #bytes = new ByteWriter();
+  /** Argument i is bytes[bounds[i], bounds[i + 1]). */
+  readonly #bounds = [0];
+  /** Command i has the arguments [firsts[i], firsts[i + 1]). */
+  readonly #firsts = [0];
+  readonly #view = new Arguments();
+
+  add(args: Arguments): void {
+    for (let i = 0; i < args.count; i++) {
+      this.#bytes.raw(args.bytes, args.start(i), args.end(i));
+      this.#bounds.push(this.#bytes.length);
+    }
+    this.#firsts.push(this.#bounds.length - 1);
+  }
+
+  at(index: number): Arguments {
+    const view = this.#view;
+    const bounds = this.#bounds;
+    view.reset(this.#bytes.bytes);
+    for (let i = this.#firsts[index]; i < this.#firsts[index + 1]; i++)
+      view.push(bounds[i], bounds[i + 1]);
+    return view;
+  }
+}
 
 export class Transaction {
   /** MULTI was sent. */
@@ -15,13 +44,19 @@ export class Transaction {
   /** A command could not be queued: EXEC answers EXECABORT. */
   broken = false;
   readonly entries: CommandEntry[] = [];
-  readonly args: Arguments[] = [];
   /** Memory of the queue, and of keys in the effects that it will have, in bytes. */
   bytes = 0;
+  /** Memory of the watched keys, in bytes. */
+  watchBytes = 0;
   /** A watched key has changed with its whole database. */
   #swapped = false;
+  #args: PackedArguments | null = null;
   /** By key. */
   readonly #watched = new Map<string, WatchToken>();
+
+  get memoryBytes(): number {
+    return this.bytes + this.watchBytes;
+  }
 
   get watchCount(): number {
     return this.#watched.size;
@@ -44,16 +79,15 @@ export class Transaction {
 
   /** The arguments of the queued command with this index. They are valid until the next call. */
   argsAt(index: number): Arguments {
-    return this.args[index];
+    invariant(this.#args !== null, 'a command is queued');
+    return this.#args.at(index);
   }
 
   /** Queues a copy of the command. */
   add(entry: CommandEntry, args: Arguments): void {
-    const copy = args.copy();
     this.entries.push(entry);
-    this.args.push(copy);
-    this.bytes += copy.bytes.length + copy.count * 8 + COMMAND_OVERHEAD_BYTES;
-    this.bytes += keyBytesInEffects(entry, copy);
+    (this.#args ??= new PackedArguments()).add(args);
+    this.bytes += args.totalBytes + args.count * ARGUMENT_BYTES + keyBytesInEffects(entry, args);
   }
 
   /** Ends MULTI; watched keys stay. */
@@ -61,14 +95,18 @@ export class Transaction {
     this.open = false;
     this.broken = false;
     this.entries.length = 0;
-    this.args.length = 0;
+    this.#args = null;
     this.bytes = 0;
   }
 
   watch(keyspace: Keyspace, bytes: Uint8Array, start: number, end: number): void {
     const token = keyspace.watch(bytes, start, end);
-    if (this.#watched.has(token.key)) keyspace.unwatch(token);
-    else this.#watched.set(token.key, token);
+    if (this.#watched.has(token.key)) {
+      keyspace.unwatch(token);
+      return;
+    }
+    this.#watched.set(token.key, token);
+    this.watchBytes += token.key.length + HEAP_BYTES_PER_KEY;
   }
 
   unwatch(keyspace: Keyspace): void {
@@ -76,6 +114,7 @@ export class Transaction {
     if (this.#watched.size === 0) return;
     for (const token of this.#watched.values()) keyspace.unwatch(token);
     this.#watched.clear();
+    this.watchBytes = 0;
   }
 
   /** As {@link anyModified} of changes alone, and nothing is noted: for CLIENT LIST. */
@@ -112,6 +151,7 @@ export class Transaction {
       if (this.#swapped) return;
       keyspace.unwatch(token);
       this.#watched.delete(token.key);
+      this.watchBytes -= token.key.length + HEAP_BYTES_PER_KEY;
       twins.push(twin);
     }
     for (const twin of twins) this.watch(keyspace, twin, 0, twin.length);

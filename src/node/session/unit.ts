@@ -43,7 +43,7 @@ export class Unit {
       ? this.#awaitedBatch(session)
       : this.#ownWrites(session, entry);
     if (this.#host.pushes.undecided) this.#decidePushes(session, awaited);
-    if (output.writer.overflowed) session.overflow(from);
+    if (output.writer.overflowed) session.overflow(from, awaited, this.#hasWritten(entry));
     else if (session.blockedCommand === null) output.finish(from, awaited);
     return awaited;
   }
@@ -53,6 +53,10 @@ export class Unit {
     this.#keyspace.effects.length = this.#effectsBefore;
     this.#host.pushes.cancel(0);
     this.#host.reloadKeyspace();
+  }
+
+  #hasWritten({ touchesKeyspace }: CommandEntry): boolean {
+    return touchesKeyspace && this.#keyspace.effects.length !== this.#effectsBefore;
   }
 
   /** What others learn by the unit's pushes waits like its reply, and for what its connection wrote before (W10). */

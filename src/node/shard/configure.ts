@@ -107,7 +107,10 @@ export function raftOptionsOf(
     leaseFraction: options.leasePercent / 100,
     standDelayMs: options.standDelayMs,
     maxAppendBytes: options.maxAppendBytes,
-    maxInFlightBytes: Math.min(options.maxInFlightBytes, MOST_SENT_AHEAD_BYTES),
+    maxInFlightBytes: Math.min(
+      MOST_SENT_AHEAD_BYTES,
+      Math.max(options.maxBatchBytes, options.maxInFlightBytes / 4),
+    ),
     maxCachedBytes: options.maxLogCacheBytes,
   };
 }

@@ -5,6 +5,9 @@
  * member is not the primary any more.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import { type MemoryShare, PROXIED_CONNECTION_BYTES } from '#node/session/client-memory.ts';
+import { unsentMemory } from '#node/session/connection.ts';
 import type { Refusal } from '#node/session/host.ts';
 import { continueAs, profileOf } from '#node/session/profile.ts';
 import { Session } from '#node/session/session.ts';
@@ -24,6 +27,8 @@ const GRACE_MS = 200;
  * is a fault of their own to them, at which workers of Celery end.
  */
 const NO_PRIMARY: Refusal = { kind: 'close' };
+
+const NO_MEMORY: Refusal = { kind: 'error', line: ERRORS.noMemoryToProxy };
 
 /** A client on his way. */
 interface Attempt {
@@ -45,6 +50,8 @@ export class Forwards implements ForwardedClients {
   readonly #attempts = new Map<Session, Attempt>();
   /** Clients that pass by, with the memberId of who serves them. */
   readonly #passing = new Map<Way, string>();
+  /** The account entries of proxied connections, including those that are still being opened. */
+  readonly #shares = new Set<MemoryShare>();
   /** Clients here that others pass on. */
   readonly #guests = new Set<Session>();
   /** The leader that those who pass by are led to, and since when. */
@@ -73,6 +80,9 @@ export class Forwards implements ForwardedClients {
     if (state === 'pending') return PARK;
     if (session.readOnly && isReadOnly && this.#host.freshReplica) return null;
     if (raft.leaderId !== '' && raft.leaderId !== raft.id) {
+      const hasRoom =
+        this.isLed(session) || this.#host.clientMemory.hasRoomFor(PROXIED_CONNECTION_BYTES);
+      if (!hasRoom) return NO_MEMORY;
       return this.#lead(session) ? PARK : NO_PRIMARY;
     }
     return this.#host.electing || raft.leaderId !== '' ? PARK : NO_PRIMARY;
@@ -137,6 +147,7 @@ export class Forwards implements ForwardedClients {
       this.#host.resumeLater(session);
     }
     if (this.#passing.size > 0) this.#closeOutdated(nowMs);
+    for (const share of this.#shares) share.update();
   }
 
   /** This member is not the primary any more. What was answered still leaves. */
@@ -156,7 +167,7 @@ export class Forwards implements ForwardedClients {
   }
 
   open(connection: ClientConnection, profile: unknown): ClientHandler {
-    const session = new Session(connection, this.#host);
+    const session = new Session(connection, this.#host, PROXIED_CONNECTION_BYTES);
     const handler = this.#host.serve(session);
     this.#guests.add(session);
     if (!continueAs(session, profile)) {
@@ -170,6 +181,7 @@ export class Forwards implements ForwardedClients {
   #open(session: Session, attempt: Attempt, nowMs: number): void {
     const { leaderId } = this.#member.raft;
     attempt.to = leaderId;
+    let share: MemoryShare | null = null;
     const way =
       this.#ports.forwarder?.open(session.connection, leaderId, profileOf(session, nowMs), {
         opened: () => {
@@ -178,6 +190,8 @@ export class Forwards implements ForwardedClients {
         },
         closed: () => {
           if (way !== null) this.#passing.delete(way);
+          if (share !== null) this.#shares.delete(share);
+          share?.close();
           attempt.way = null;
           attempt.isOpen = false;
           attempt.retryAtMs = this.#host.clock.monotonicMs() + RETRY_MS;
@@ -185,6 +199,24 @@ export class Forwards implements ForwardedClients {
       }) ?? null;
     attempt.way = way;
     if (way === null) attempt.retryAtMs = nowMs + RETRY_MS;
+    else share = this.#account(session.connection, way);
+  }
+
+  #account(connection: ClientConnection, way: Way): MemoryShare {
+    const passing = this.#passing;
+    const share = this.#host.clientMemory.open(
+      {
+        get bufferBytes(): number {
+          return passing.has(way) ? unsentMemory(connection) : 0;
+        },
+        noEvict: false,
+        evict: () => way.close(),
+        resume: () => undefined,
+      },
+      PROXIED_CONNECTION_BYTES,
+    );
+    this.#shares.add(share);
+    return share;
   }
 
   /** Who is led to a former primary that has not closed him itself, for it may be out of reach, is closed. */

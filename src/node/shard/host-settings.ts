@@ -1,4 +1,5 @@
 /** What a member does for its clients goes by parameters: they are taken over when they have changed. */
+import type { ClientMemoryLimits } from '#node/session/client-memory.ts';
 import type { ClientWatch } from './client-watch.ts';
 import { commandLimitsOf, memberBudget } from './configure.ts';
 import { evictionRules } from './eviction.ts';
@@ -12,11 +13,14 @@ export function followSettings(
 ): void {
   const { settings, keyspace } = host;
   const budget = memberBudget(limits, settings);
+  host.budget = budget;
+  host.replies.mostBytes = budget.replyBytes;
   host.maxmemoryBytes = settings.number('maxmemory');
   keyspace.eviction.rules = evictionRules(settings);
   host.slowCommands.settingsChanged(settings);
   host.aclLog.mostEntries = settings.number('acllog-max-len');
   host.caches.keys.limit = settings.number('tracking-table-max-keys') || Infinity;
+  host.caches.keys.limitBytes = budget.trackingBytes;
   host.caches.keepWithinLimit();
   keyspace.events.flags = settings.eventClasses;
   const { hardBytes, softBytes, softSeconds } = settings.subscriberLimit;
@@ -28,4 +32,13 @@ export function followSettings(
   };
   clientWatch.limit = settings.replyLimit;
   clientWatch.timeoutMs = settings.number('timeout') * 1000;
+}
+
+export function clientMemoryLimitsOf(host: ServingHost): ClientMemoryLimits {
+  return {
+    clientBytes: host.budget.clientBytes,
+    replyBytes: host.budget.replyBytes,
+    unusedBytes: Math.max(0, host.maxmemoryBytes - host.keyspace.heldBytes),
+    sharedBytes: host.publisher.subscriptions.bytes + host.caches.keys.bytes,
+  };
 }

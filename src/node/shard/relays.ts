@@ -14,7 +14,7 @@ import type { Peers } from './ports.ts';
 const TO_ALL = 1;
 const TO_SHARD = 2;
 
-/** More is not kept for a commit. */
+/** The limit of messages that wait for a commit, on a member that can afford it. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
 
 export class Relays {
@@ -25,7 +25,11 @@ export class Relays {
   readonly #waiting = new PushQueue();
   readonly #writer = new ByteWriter();
 
-  constructor(pushes: Pushes, peers: Peers) {
+  readonly #mostBytes: number;
+
+  /** @param affordableBytes the memory that waiting messages may take. */
+  constructor(pushes: Pushes, peers: Peers, affordableBytes = MOST_WAITING_BYTES) {
+    this.#mostBytes = Math.min(MOST_WAITING_BYTES, affordableBytes);
     this.#pushes = pushes;
     this.#peers = peers;
   }
@@ -34,7 +38,7 @@ export class Relays {
   relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
     if (!this.#peers.relaysToSomebody) return;
     const bytes = channel.length + payload.length;
-    if (this.#waiting.bytes + bytes > MOST_WAITING_BYTES) {
+    if (this.#waiting.ownBytes + bytes > this.#mostBytes) {
       this.dropped++;
       return;
     }

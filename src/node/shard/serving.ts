@@ -15,6 +15,7 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { SlowCommands } from '#node/commands/server/slow-commands.ts';
+import type { MemoryBudget } from '#node/config/budget.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Moves } from '#node/moves/moves.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -25,6 +26,7 @@ import { publishKeyEvents } from '#node/session/key-event-messages.ts';
 import { Monitors } from '#node/session/monitors.ts';
 import { Publisher } from '#node/session/publisher.ts';
 import { Caches } from '#node/session/caches.ts';
+import { ClientMemory } from '#node/session/client-memory.ts';
 import { Pushes } from '#node/session/pushes.ts';
 import { Runner } from '#node/session/runner.ts';
 import { ScriptCache } from '#node/session/script-cache.ts';
@@ -37,7 +39,7 @@ import { commandLimitsOf, memberBudget, settingsOf } from './configure.ts';
 import { Figures } from './figures.ts';
 import { LossBound } from './loss-bound.ts';
 import { Forwards } from './forwards.ts';
-import { followSettings } from './host-settings.ts';
+import { clientMemoryLimitsOf, followSettings } from './host-settings.ts';
 import type { Member } from './member.ts';
 import { MoveWaiters } from './move-waiters.ts';
 import { NodeView } from './node-view.ts';
@@ -50,8 +52,6 @@ import { Relays } from './relays.ts';
 import { PARK, Routes } from './routes.ts';
 import { WithheldSessions } from './withheld-sessions.ts';
 
-/** Most bytes of one turn's replies in one buffer. */
-const MOST_REPLY_BYTES = 1024 * 1024 * 1024;
 /** The buffer's size from which on it is given back when it is empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
 /** With so many bytes of replies a turn ends early: they leave while the processor's cache still holds them. */
@@ -75,7 +75,10 @@ export class ServingHost implements SessionHost, Clients {
   readonly statistics: CommandStatistics;
   readonly aclLog = new AclLog();
   readonly sessions = new Map<number, Session>();
-  readonly replies = new ReplyWriter(MOST_REPLY_BYTES, KEPT_REPLY_BYTES);
+  readonly replies: ReplyWriter;
+  /** The limits that follow from the member's memory and its parameters. */
+  budget: MemoryBudget;
+  readonly clientMemory = new ClientMemory(() => clientMemoryLimitsOf(this));
   readonly pushes = new Pushes(this);
   readonly relays: Relays;
   readonly publisher: Publisher;
@@ -147,8 +150,9 @@ export class ServingHost implements SessionHost, Clients {
     this.keyspace.notesHazards = this.waitsForCommit;
     this.maxmemoryBytes = options.limits.maxmemoryBytes;
     this.settings = settingsOf(options, this.keyspace.limits);
-    const budget = memberBudget(options.limits, this.settings);
-    this.limits = { ...commandLimitsOf(budget), ...options.sessionLimits };
+    this.budget = memberBudget(options.limits, this.settings);
+    this.limits = { ...commandLimitsOf(this.budget), ...options.sessionLimits };
+    this.replies = new ReplyWriter(this.budget.replyBytes, KEPT_REPLY_BYTES);
     this.statistics = new CommandStatistics(options.commands.size);
     this.#ownership = options.ownership;
     this.#moves = member.slotMoves.moves;
@@ -163,7 +167,7 @@ export class ServingHost implements SessionHost, Clients {
     this.readers = new Readers(member.raft, ports.peers, this.sessions);
     this.forwarded = new Forwards(member, this, ports, options.limits.leaderlessParkMs);
     this.node = new NodeView(member, this, options);
-    this.relays = new Relays(this.pushes, ports.peers);
+    this.relays = new Relays(this.pushes, ports.peers, this.budget.writeBytes);
     this.publisher = new Publisher(
       this.pushes,
       (channel, payload, ofShard) => this.relays.relay(channel, payload, ofShard),
@@ -200,7 +204,7 @@ export class ServingHost implements SessionHost, Clients {
 
   get outOfMemory(): boolean {
     if (this.diskFull) return true;
-    const limitBytes = this.maxmemoryBytes > 0 ? this.maxmemoryBytes : Infinity;
+    const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
     if (this.keyspace.isWithin(limitBytes)) return false;
     // a moment later keys may go again
     if (this.#moves.keepsKeys && !this.keyspace.eviction.isOff) return false;
@@ -210,6 +214,7 @@ export class ServingHost implements SessionHost, Clients {
   /** Looks, once a tick, at what is judged and shown by more than the present. */
   measure(nowMs: number): void {
     this.runner.scripts.ticked();
+    this.clientMemory.refresh();
     this.pushes.tick(nowMs);
     this.forwarded.tick(nowMs);
     this.#measureDisks();
@@ -253,7 +258,10 @@ export class ServingHost implements SessionHost, Clients {
         this.awaitTurn(session);
         this.#ports.wake();
       },
-      closed: () => session.closed(),
+      closed: () => {
+        session.closed();
+        if (this.clientMemory.mayResume) this.#ports.wake();
+      },
     };
   }
 
@@ -342,6 +350,7 @@ export class ServingHost implements SessionHost, Clients {
 
   get servesWaiting(): boolean {
     const { state, parking } = this.#member;
+    if (this.clientMemory.isOver) return false;
     if (state !== 'primary') return state === 'replica';
     return !parking && !this.pause.isOn(this.turnMs);
   }
@@ -375,6 +384,7 @@ export class ServingHost implements SessionHost, Clients {
     this.#readClocks();
     this.runner.resumeScript();
     if (this.parkedMayGo) this.#resumeParked();
+    this.clientMemory.resumeWaiting();
     if (this.#later.size === 0) return;
     const later = this.#later;
     this.#later = new Set();
@@ -399,6 +409,8 @@ export class ServingHost implements SessionHost, Clients {
     }
     this.#clocksRead = false;
     this.#judgeLoad();
+    if (this.clientMemory.isOver) this.clientMemory.enforce(this.clock.monotonicMs());
+    if (this.clientMemory.mayResume) this.#ports.wake();
   }
 
   /** Rule W6: the outcome of what is under way is unknown; nothing more leaves. */

@@ -115,8 +115,9 @@ export function runBitfield(context: CommandContext, readOnly: boolean): void {
   }
   keyspace.countsLookUps = reach === 0;
   const found = findString(context, 1);
-  if (found === 'refused' || (reach > 0 && !sizeAllowed(context, reach))) return;
-  const grew = reach > (found === 'found' ? keyspace.value.length : 0);
+  const length = found === 'found' ? keyspace.value.length : 0;
+  if (found === 'refused' || !sizeAllowed(context, reach, length)) return;
+  const grew = reach > length;
   if (grew) {
     keyspace.overwrite(args.bytes, args.start(1), args.end(1), reach - 1, ZERO, 0, 1);
   }

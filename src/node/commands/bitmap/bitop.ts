@@ -1,5 +1,6 @@
 /** BITOP: AND, OR, XOR or NOT of whole strings, into a key. */
 import { viewOf } from '#base/copy.ts';
+import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
@@ -24,6 +25,7 @@ function run(context: CommandContext): void {
     if (found === 'refused') return;
     if (found === 'found') length = Math.max(length, keyspace.value.length);
   }
+  if (!mayWrite(context, length, length)) return;
   const keyStart = args.start(2);
   const keyEnd = args.end(2);
   if (length === 0) {

@@ -2,6 +2,7 @@
 import { raise } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
+import { sizeAllowed } from '#node/commands/string/size-limit.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readBitOffset } from './bit-offset.ts';
 
@@ -22,6 +23,7 @@ function run(context: CommandContext): void {
   const at = Math.floor(offset / 8);
   const mask = 0x80 >>> (offset % 8);
   const isWithin = found === 'found' && at < value.length;
+  if (!isWithin && !sizeAllowed(context, at + 1, found === 'found' ? value.length : 0)) return;
   const old = isWithin ? value.bytes[value.start + at] : 0;
   const oldBit = (old & mask) === 0 ? 0 : 1;
   if (!isWithin || oldBit !== bit) {

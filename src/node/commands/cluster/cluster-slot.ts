@@ -1,5 +1,6 @@
 /** CLUSTER KEYSLOT, COUNTKEYSINSLOT, GETKEYSINSLOT. */
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -62,7 +63,8 @@ export const clusterGetKeysInSlot: CommandSpec = {
     { name: 'slot', type: 'integer' },
     { name: 'count', type: 'integer' },
   ],
-  run: ({ args, reply, node }) => {
+  run: (context) => {
+    const { args, reply, node } = context;
     const limit = args.clampedInteger(3);
     if (args.integer(2) === undefined || limit === undefined) {
       reply.error(ERRORS.notInteger);
@@ -73,6 +75,7 @@ export const clusterGetKeysInSlot: CommandSpec = {
       reply.error(ERRORS.invalidSlotCount);
       return;
     }
+    if (!mayHoldKeys(context, Math.min(limit, node.countKeysInSlot(slot)))) return;
     const keys = node.keysInSlot(slot, limit);
     reply.array(keys.length);
     for (const key of keys) reply.bulk(key);

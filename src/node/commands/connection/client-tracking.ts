@@ -8,6 +8,9 @@ const CATEGORIES: readonly AclCategory[] = ['connection'];
 const SHARED = { group: 'connection', complexity: 'O(1)', keys: [], scope: 'none' } as const;
 
 /** The options as they stand there. */
+/** Each prefix is compared with all others, and with every key that changes. */
+const MOST_PREFIXES = 4096;
+
 interface Options {
   redirect: number;
   broadcast: boolean;
@@ -19,6 +22,11 @@ interface Options {
 
 function runTracking(context: CommandContext): void {
   const { args, reply, session } = context;
+  const prefixCount = session.tracking?.mode.prefixes?.length ?? 0;
+  if (context.args.count / 2 + prefixCount > MOST_PREFIXES) {
+    reply.error(ERRORS.trackingTooManyPrefixes(MOST_PREFIXES));
+    return;
+  }
   const options = readOptions(context);
   if (options === null) return;
   if (args.equalsIgnoreCase(2, 'OFF')) {

@@ -1,7 +1,9 @@
 /** COPY: copies a value to another key, which may be in another database. */
 import { readDatabase } from '#node/commands/database-argument.ts';
+import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raiseOn } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { sizeOfFound } from '#node/commands/value-size.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { isThere, sameKey } from './move-key.ts';
 
@@ -22,6 +24,8 @@ function run(context: CommandContext): void {
     reply.integer(0);
     return;
   }
+  keyspace.peek(args.bytes, args.start(1), args.end(1));
+  if (!mayWrite(context, sizeOfFound(keyspace))) return;
   keyspace.copy(args.bytes, args.start(1), args.end(1), target, 0, target.length);
   raiseOn(context, 'copy_to', target);
   reply.integer(1);

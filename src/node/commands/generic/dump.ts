@@ -1,7 +1,6 @@
 /** DUMP: a value in the format of Redis, for RESTORE here or there. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { LONGEST_STRING_BYTES } from '#node/commands/string/size-limit.ts';
 import { endPayload } from '#node/rdb/payload.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
 import { ValueWriter } from '#node/rdb/value-writer.ts';
@@ -18,7 +17,7 @@ const FORMS = {
 
 const payload = new ByteWriter();
 
-function run({ args, keyspace, reply }: CommandContext): void {
+function run({ args, keyspace, reply, session }: CommandContext): void {
   const type = keyspace.find(args.bytes, args.start(1), args.end(1));
   if (type === 'none') {
     reply.null();
@@ -30,7 +29,7 @@ function run({ args, keyspace, reply }: CommandContext): void {
   }
   payload.uint8(FORMS[type]);
   // no argument is longer, so no RESTORE could take more
-  const writer = new ValueWriter(payload, LONGEST_STRING_BYTES, type === 'stream');
+  const writer = new ValueWriter(payload, session.limits.bulkBytes, type === 'stream');
   keyspace.giveFound(writer);
   writer.end();
   if (writer.overflowed) {

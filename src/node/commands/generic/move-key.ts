@@ -1,5 +1,6 @@
 /** What RENAME, RENAMENX and COPY do to their two keys. */
 import { equalBytes } from '#base/bytes.ts';
+import { mayGrow } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/raise.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -25,6 +26,7 @@ export function renameKey(context: CommandContext, nx: boolean): 'renamed' | 'ke
   if (sameKey(context)) return 'kept';
   const taken = isThere(context, 2);
   if (nx && taken) return 'kept';
+  if (args.length(2) > args.length(1) && !mayGrow(context)) return 'refused';
   const { bytes } = args;
   keyspace.rename(bytes, args.start(1), args.end(1), bytes, args.start(2), args.end(2));
   raise(context, 'rename_from');

@@ -4,9 +4,8 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
 import { isPayload, readPayload } from '#node/rdb/payload.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import { LimitedValue } from './limited-value.ts';
 
-/** The elements' effects name the key each: together they may take no more for that. */
-const MOST_KEY_BYTES = 1024 * 1024 * 1024;
 const HIGHEST_FREQUENCY = 255;
 
 interface Options {
@@ -55,20 +54,21 @@ function run(context: CommandContext): void {
 }
 
 /** Makes the new value of the payload; what is wrong with that, or null. */
-function readNewValue({ args, keyspace }: CommandContext): string | null {
+function readNewValue(context: CommandContext): string | null {
+  const { args, session } = context;
   const { bytes } = args;
   const start = args.start(3);
   const end = args.end(3);
-  const { newValue } = keyspace;
+  const value = new LimitedValue(context);
   if (!isPayload(bytes, start, end)) return ERRORS.wrongPayload;
   try {
-    readPayload(bytes, start, end, newValue);
+    readPayload(bytes, start, end, value, session.limits.bulkBytes);
   } catch (error) {
     if (error instanceof DamagedError) return ERRORS.badData;
-    if (error instanceof TooLargeError) return ERRORS.resultTooLarge;
+    if (error instanceof TooLargeError) return value.refusal ?? ERRORS.resultTooLarge;
     throw error;
   }
-  return newValue.size * args.length(1) > MOST_KEY_BYTES ? ERRORS.tooManyForKey : null;
+  return null;
 }
 
 /** null with the error written. */

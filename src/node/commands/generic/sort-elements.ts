@@ -4,7 +4,8 @@
  * neither may look other keys up.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { compareBytes } from '#base/bytes.ts';
+import { compareBytes, latin1 } from '#base/bytes.ts';
+import { mayHoldKeys, mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/raise.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import { mayReadAnyKey } from '#node/commands/rights.ts';
@@ -92,6 +93,7 @@ const results = new MemberBuffer();
 /** Sorts the key of argument 1; replies with the elements or stores them. */
 export function sortKey(context: CommandContext, readOnly: boolean): void {
   const { args, keyspace, node, reply } = context;
+  if (!mayHoldKeys(context, args.count)) return;
   const options = readOptions(context, readOnly);
   if (options === null) return;
   keyspace.countsLookUps = true;
@@ -107,13 +109,17 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
     options.byBytes = true;
     options.by = null;
   }
-  elements.clear(keyspace.random);
-  weights.clear(keyspace.random);
+  elements.clear(context);
+  weights.clear(context);
   gather(context, type);
-  const order = orderOf(context, options);
+  const order = elements.overflowed ? null : orderOf(context, options);
   if (elements.overflowed || weights.overflowed) reply.error(ERRORS.resultTooLarge);
   else if (order === null) reply.error(ERRORS.elementNotDouble);
-  else deliver(context, options, order);
+  else {
+    weights.release();
+    deliver(context, options, order);
+  }
+  for (const buffer of [elements, weights, results]) buffer.release();
 }
 
 /** null with the error written. */
@@ -244,11 +250,11 @@ function comparePlaces(members: MemberBuffer, a: number, b: number): number {
 
 /** A member as strtod takes it: spaces before it and nothing at all are allowed; out of range is NaN. */
 function numberAt(members: MemberBuffer, place: number): number {
-  let text = '';
-  for (let at = members.start(place); at < members.end(place); at++) {
-    if (members.bytes[at] === 0) break;
-    text += String.fromCharCode(members.bytes[at]);
-  }
+  const { bytes } = members;
+  const start = members.start(place);
+  let end = start;
+  while (end < members.end(place) && bytes[end] !== 0) end++;
+  const text = latin1(bytes, start, end);
   if (text === '') return 0;
   const digits = text.replace(/^[ \t\n\v\f\r]+/, '');
   return parseDouble(digits) === undefined ? Number.NaN : parseAnyDouble(digits);
@@ -277,6 +283,7 @@ function replyFound(context: CommandContext, gets: SortPattern[], chosen: Int32A
   const { reply } = context;
   reply.array(chosen.length * gets.length);
   for (const place of chosen) {
+    if (reply.overflowed) return;
     for (const get of gets) {
       const isFound = get.find(context, elements.bytes, elements.start(place), elements.end(place));
       if (isFound) reply.bulkRange(get.value);
@@ -292,9 +299,10 @@ function store(
   storeAt: number,
 ): void {
   const { args, keyspace, reply } = context;
-  results.clear(keyspace.random);
+  results.clear(context);
   // what GET looks up may be what the result replaces
   for (const place of chosen) {
+    if (results.overflowed) break;
     const start = elements.start(place);
     const end = elements.end(place);
     if (gets.length === 0) results.append(elements.bytes, start, end);
@@ -310,6 +318,8 @@ function store(
     reply.error(ERRORS.resultTooLarge);
     return;
   }
+  elements.release();
+  if (!mayStore(context, storeAt, results.count, results.byteLength)) return;
   const key = args.bytes;
   const keyStart = args.start(storeAt);
   const keyEnd = args.end(storeAt);

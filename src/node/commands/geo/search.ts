@@ -1,4 +1,5 @@
 /** Searches of places: what is within a circle or a rectangle, sorted by distance, replied or stored. */
+import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/raise.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -32,7 +33,7 @@ export function search(context: CommandContext, form: SearchForm): void {
   const found = findSortedSet(context, form.sourceAt);
   if (found === 'refused') return;
   if (!options.read(context, form, found === 'found')) return;
-  members.clear(keyspace.random);
+  members.clear(context);
   if (found === 'found') gather(context);
   if (members.overflowed) reply.error(ERRORS.resultTooLarge);
   else if (options.storeAt > 0)
@@ -41,8 +42,8 @@ export function search(context: CommandContext, form: SearchForm): void {
   if (scores.length > KEPT_RESULTS) {
     scores = new Float64Array(INITIAL_RESULTS);
     distances = new Float64Array(INITIAL_RESULTS);
-    members.clear(keyspace.random);
   }
+  members.release();
 }
 
 /** Finds what is within the shape, cell by cell. */
@@ -132,6 +133,8 @@ function store(context: CommandContext, order: Int32Array, event: KeyEvent): voi
   const { bytes } = args;
   const start = args.start(options.storeAt);
   const end = args.end(options.storeAt);
+  const memberBytes = order.reduce((sum, at) => sum + members.end(at) - members.start(at), 0);
+  if (!mayStore(context, options.storeAt, order.length, memberBytes)) return;
   const wasThere = keyspace.makeRoom(bytes, start, end);
   for (const result of order) {
     const score = options.storesDistance

@@ -5,7 +5,7 @@ import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { expireField, findFieldAnew, firstFieldAt, readFieldTime } from './field-arguments.ts';
-import { findHash } from './find-hash.ts';
+import { findHash, mayExpireFields } from './find-hash.ts';
 
 // What is answered for each field.
 const NO_FIELD = -2;
@@ -38,7 +38,7 @@ export function changeFieldExpiry(context: CommandContext, form: TimeForm, comma
   const further = furtherCondition(condition, conditionAt(args, 4));
   const fieldsAt = 3 + Number(condition !== undefined) + Number(further !== undefined);
   const first = firstFieldAt(context, fieldsAt, ERRORS.fieldCountNotPositive);
-  if (first === 0) return;
+  if (first === 0 || !mayExpireFields(context)) return;
   reply.array(args.count - first);
   let updated = 0;
   let deleted = 0;

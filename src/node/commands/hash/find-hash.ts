@@ -1,4 +1,7 @@
 /** Going to a key that must hold a hash, and to its fields. */
+import { mayWrite } from '#node/commands/memory-limits.ts';
+import { sizeOfFound } from '#node/commands/value-size.ts';
+import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -76,4 +79,15 @@ export function setFieldTo(
   } else {
     hashes.setUntil(bytes, key, keyEnd, bytes, field, fieldEnd, expiresAtMs, value, start, end);
   }
+}
+
+/**
+ * May a field of the hash of argument 1 get an expiry? The first expiry copies the whole hash. Returns false with the
+ * error written.
+ */
+export function mayExpireFields(context: CommandContext): boolean {
+  const { args, keyspace } = context;
+  const type = keyspace.peek(args.bytes, args.start(1), args.end(1));
+  if (type !== 'hash' || keyspace.hashes.fieldsExpire) return true;
+  return mayWrite(context, keyspace.hashes.size * FIELD_PREFIX_BYTES + sizeOfFound(keyspace));
 }

@@ -9,7 +9,7 @@ import {
   firstFieldAt,
   readFieldTime,
 } from './field-arguments.ts';
-import { findHash, replyFieldValue } from './find-hash.ts';
+import { findHash, mayExpireFields, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -23,7 +23,7 @@ function run(context: CommandContext): void {
     if (expiresAtMs === undefined) return;
   }
   const first = firstFieldAt(context, option === undefined ? 2 + Number(persists) : 4);
-  if (first === 0) return;
+  if (first === 0 || (option !== undefined && !mayExpireFields(context))) return;
   reply.array(args.count - first);
   let updated = 0;
   let deleted = 0;

@@ -47,9 +47,10 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
   }
   const { hashes } = keyspace;
   const replies = count < 0 ? -count : Math.min(count, hashes.size);
+  const from = reply.length;
   reply.array(withValues && reply.protocol === 2 ? replies * 2 : replies);
   if (count < 0) {
-    for (let i = 0; i < replies; i++) {
+    for (let i = 0; i < replies && !reply.overflowed; i++) {
       hashes.random(keyspace.random);
       replyOne(context, withValues);
     }
@@ -57,13 +58,15 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
   }
   if (replies < hashes.size * FEW) replyFew(context, replies, withValues);
   else replyMany(context, replies, withValues);
+  if (drawn.overflowed) reply.replaceWithError(from, ERRORS.resultTooLarge);
+  drawn.release();
 }
 
 /** Draws until enough different ones have come. */
 function replyFew(context: CommandContext, count: number, withValues: boolean): void {
   const { hashes, random } = context.keyspace;
   const { field } = hashes;
-  drawn.clear(random);
+  drawn.clear(context);
   while (drawn.count < count && !drawn.overflowed) {
     hashes.random(random);
     if (drawn.add(field.bytes, field.start, field.end)) replyOne(context, withValues);

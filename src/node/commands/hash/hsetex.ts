@@ -4,7 +4,7 @@ import { raise, raiseShrunk } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findFieldAnew, readFieldTime } from './field-arguments.ts';
-import { findHash, setFieldTo } from './find-hash.ts';
+import { findHash, mayExpireFields, setFieldTo } from './find-hash.ts';
 
 interface Options {
   /** What the key must be: NX and XX, which Valkey has. */
@@ -36,6 +36,7 @@ function run(context: CommandContext): void {
       return;
     }
   }
+  if (options.hasExpiry && !mayExpireFields(context)) return;
   const isPast = options.hasExpiry && options.expiresAtMs <= keyspace.nowMs;
   for (let i = options.first; i < args.count; i += 2) setField(context, i, options, isPast);
   raise(context, 'hset');

@@ -1,4 +1,5 @@
 /** What LPOP and RPOP have in common, and what LMPOP shares with them. */
+import { replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/raise.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -58,6 +59,7 @@ export function popRange(
   const taken = count < size ? count : size;
   reply.array(taken);
   replyElements(context, atHead ? 0 : size - 1, taken, !atHead);
+  if (replyIsLost(context)) return;
   const { bytes } = args;
   const from = atHead ? 0 : size - taken;
   if (taken === size) keyspace.delete(bytes, args.start(keyAt), args.end(keyAt));

@@ -71,6 +71,12 @@ export interface InfoData {
     readonly outputBufferBytes: number;
     /** What all connections take together. */
     readonly memoryBytes: number;
+    /** The limit of all clients' memory, 0 for none, and the connections that were closed for it. */
+    readonly limitBytes: number;
+    readonly evicted: number;
+    /** The limits of one argument and of one reply. */
+    readonly maxValueBytes: number;
+    readonly maxReplyBytes: number;
     readonly received: number;
     readonly refused: number;
   };

@@ -16,7 +16,7 @@ test('it holds what a set would hold, in the order in which members came', () =>
   const buffer = new MemberBuffer();
   for (let seed = 1; seed <= 10; seed++) {
     const random = new Prng(seed);
-    buffer.clear(random);
+    buffer.clear({ keyspace: { random: random }, session: { limits: { replyBytes: 1 << 30 } } });
     const model = new Set<string>();
     for (let i = 0; i < 3000; i++) {
       const text = `m${random.below(1 + seed * 200)}`;
@@ -36,7 +36,7 @@ test('it holds what a set would hold, in the order in which members came', () =>
 
 test('what is appended is not looked for', () => {
   const buffer = new MemberBuffer();
-  buffer.clear(new Prng(1));
+  buffer.clear({ keyspace: { random: new Prng(1) }, session: { limits: { replyBytes: 1 << 30 } } });
   const bytes = fromLatin1('abc');
   for (let i = 0; i < 200; i++) buffer.append(bytes, 0, i % 4);
   expect(buffer.count).toBe(200);

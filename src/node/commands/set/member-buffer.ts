@@ -7,17 +7,21 @@
  * (plus 1), which {@link append} leaves alone: a gathering uses the one or the others.
  */
 import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
-import { halfSipHash } from '#node/data/half-sip-hash.ts';
 import type { Prng } from '#base/prng.ts';
+import { halfSipHash } from '#node/data/half-sip-hash.ts';
 
 const INITIAL_MEMBERS = 64;
 /** A larger table or buffer is given back by {@link MemberBuffer.clear}. */
 const KEPT_MEMBERS = 4096;
 const KEPT_BYTES = 64 * 1024;
-/** The limit if the caller gives none. */
-const MOST_BYTES = 1024 * 1024 * 1024;
 /** Memory of one member besides its content: its position, its hash, and its score and rank in the caller's arrays. */
 const MEMBER_BYTES = 32;
+
+/** The parts of a command's context that are needed here. */
+interface Context {
+  readonly keyspace: { readonly random: Prng };
+  readonly session: { readonly limits: { readonly replyBytes: number } };
+}
 
 export class MemberBuffer {
   /** Members that are in. */
@@ -27,7 +31,7 @@ export class MemberBuffer {
   /** More than may be gathered was to be added: the command must answer with an error. */
   overflowed = false;
   #used = 0;
-  #mostBytes = MOST_BYTES;
+  #mostBytes = 0;
   #bytes = new ByteWriter();
   #starts = new Int32Array(INITIAL_MEMBERS);
   #ends = new Int32Array(INITIAL_MEMBERS);
@@ -62,13 +66,10 @@ export class MemberBuffer {
     return this.#ends[place];
   }
 
-  /**
-   * Starts a new result that may take `mostBytes` of memory. `random` keys the hash, so that clients cannot choose
-   * members that collide.
-   */
-  clear(random: Prng, mostBytes = MOST_BYTES): void {
+  /** Starts a new result. The hash gets a random key, so that clients cannot choose members that collide. */
+  clear({ keyspace: { random }, session }: Context): void {
     this.release();
-    this.#mostBytes = mostBytes;
+    this.#mostBytes = session.limits.replyBytes;
     this.#key0 = random.uint32() | 0;
     this.#key1 = random.uint32() | 0;
   }
@@ -95,7 +96,10 @@ export class MemberBuffer {
 
   /** Puts in source[start, end), which must not be in. */
   append(source: Uint8Array, start: number, end: number): void {
-    if (this.#bytes.length + (end - start) + this.#used * MEMBER_BYTES > this.#mostBytes) {
+    if (
+      this.overflowed ||
+      this.#bytes.length + (end - start) + this.#used * MEMBER_BYTES > this.#mostBytes
+    ) {
       this.overflowed = true;
       return;
     }

@@ -3,6 +3,7 @@
  * The keys are looked up first, so that a wrong type is an error whatever the others hold; then members are
  * gathered in one buffer, and replied with or stored.
  */
+import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/raise.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -31,10 +32,12 @@ export function replyWithMembers(context: CommandContext, operation: SetOperatio
   const { reply } = context;
   if (!findSources(context, 1, context.args.count)) return;
   gather(context, operation);
-  if (members.overflowed) {
-    reply.error(ERRORS.resultTooLarge);
-    return;
-  }
+  if (members.overflowed) reply.error(ERRORS.resultTooLarge);
+  else replyGathered(context);
+  members.release();
+}
+
+function replyGathered({ reply }: CommandContext): void {
   reply.set(members.count);
   const { bytes, places } = members;
   for (let place = 0; place < places; place++) {
@@ -45,13 +48,16 @@ export function replyWithMembers(context: CommandContext, operation: SetOperatio
 
 /** SINTERSTORE, SUNIONSTORE and SDIFFSTORE: the keys from argument 2 on; the members become the key of argument 1. */
 export function storeMembers(context: CommandContext, operation: SetOperation): void {
-  const { args, keyspace, reply } = context;
-  if (!findSources(context, 2, args.count)) return;
+  if (!findSources(context, 2, context.args.count)) return;
   gather(context, operation);
-  if (members.overflowed) {
-    reply.error(ERRORS.resultTooLarge);
-    return;
-  }
+  if (members.overflowed) context.reply.error(ERRORS.resultTooLarge);
+  else if (mayStore(context, 1, members.count, members.byteLength))
+    storeGathered(context, operation);
+  members.release();
+}
+
+function storeGathered(context: CommandContext, operation: SetOperation): void {
+  const { args, keyspace, reply } = context;
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
   const wasThere = keyspace.makeRoom(args.bytes, keyStart, keyEnd);
@@ -107,7 +113,7 @@ function findSources(context: CommandContext, from: number, to: number): boolean
 }
 
 function gather(context: CommandContext, operation: SetOperation): void {
-  members.clear(context.keyspace.random);
+  members.clear(context);
   if (operation === 'intersection') gatherIntersection(context);
   else if (operation === 'union') gatherUnion(context);
   else if (records[0] !== 0) gatherDifference(context);
@@ -126,7 +132,7 @@ function gatherIntersection(context: CommandContext): void {
 function gatherUnion({ keyspace }: CommandContext): void {
   const { sets } = keyspace;
   const { member } = sets;
-  for (let i = 0; i < sourceCount; i++) {
+  for (let i = 0; i < sourceCount && !members.overflowed; i++) {
     if (records[i] === 0) continue;
     sets.open(records[i]);
     for (let more = sets.first(); more; more = sets.next()) {

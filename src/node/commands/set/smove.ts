@@ -1,5 +1,6 @@
 /** SMOVE: moves a member from one set to another. */
 import { sameKey } from '#node/commands/generic/move-key.ts';
+import { mayGrow } from '#node/commands/memory-limits.ts';
 import { raise, raiseShrunk } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
@@ -20,6 +21,7 @@ function run(context: CommandContext): void {
     reply.integer(has ? 1 : 0);
     return;
   }
+  if (target === 'none' && !mayGrow(context)) return;
   const { sets } = keyspace;
   const { bytes } = args;
   const start = args.start(3);

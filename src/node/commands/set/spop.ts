@@ -1,4 +1,5 @@
 /** SPOP: takes members by chance. */
+import { effectBytesOf, mayWrite, replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/raise.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -39,10 +40,14 @@ function popMembers(context: CommandContext): void {
   }
   if (count >= keyspace.sets.size) {
     replyAllMembers(context);
+    if (replyIsLost(context)) return;
     keyspace.delete(args.bytes, args.start(1), args.end(1));
     raiseShrunk(context, 'spop');
     return;
   }
+  // members are drawn at random, so their mean size is a fair estimate
+  const bytes = count > 1 ? (keyspace.memoryOfFound() * count) / keyspace.sets.size : 0;
+  if (!mayWrite(context, 0, effectBytesOf(args.length(1), count, bytes))) return;
   reply.set(count);
   for (let left = count; left > 0; left--) popMember(context);
   raiseShrunk(context, 'spop');

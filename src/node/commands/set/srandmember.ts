@@ -58,22 +58,26 @@ function replyMembers(context: CommandContext): void {
 function replyRepeated({ keyspace, reply }: CommandContext, count: number): void {
   const { random, sets } = keyspace;
   reply.array(count);
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < count && !reply.overflowed; i++) {
     sets.random(random);
     reply.bulkRange(sets.member);
   }
 }
 
 /** Draws until enough different ones have come. */
-function replyFew({ keyspace, reply }: CommandContext, count: number): void {
+function replyFew(context: CommandContext, count: number): void {
+  const { keyspace, reply } = context;
   const { random, sets } = keyspace;
   const { member } = sets;
+  const from = reply.length;
   reply.array(count);
-  drawn.clear(random);
+  drawn.clear(context);
   while (drawn.count < count && !drawn.overflowed) {
     sets.random(random);
     if (drawn.add(member.bytes, member.start, member.end)) reply.bulkRange(member);
   }
+  if (drawn.overflowed) reply.replaceWithError(from, ERRORS.resultTooLarge);
+  drawn.release();
 }
 
 /** Each member is taken with the chance that is left for it. */

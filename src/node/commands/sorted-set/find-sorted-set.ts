@@ -1,4 +1,5 @@
 /** Going to a key that must hold a sorted set, and writing its members. */
+import { effectBytesOf, mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -45,4 +46,27 @@ export function copyMember({ keyspace }: CommandContext): void {
   const { bytes, start, end } = keyspace.sortedSets.member;
   scratch.clear();
   scratch.raw(bytes, start, end);
+}
+
+/**
+ * May `count` members be removed from the sorted set found last, from rank `first` on? Each removal is logged. Returns
+ * false with the error written.
+ * @param replyBytesEach the size of a member's part of the reply, besides the member itself.
+ */
+export function mayRemoveRanks(
+  context: CommandContext,
+  keyAt: number,
+  first: number,
+  count: number,
+  replyBytesEach: number,
+): boolean {
+  if (count <= 1) return true;
+  const { sortedSets } = context.keyspace;
+  let bytes = count * replyBytesEach;
+  sortedSets.seek(first);
+  for (let left = count; left > 0; left--) {
+    bytes += sortedSets.member.length;
+    sortedSets.next();
+  }
+  return mayWrite(context, 0, effectBytesOf(context.args.length(keyAt), count, bytes));
 }

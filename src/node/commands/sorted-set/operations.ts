@@ -4,6 +4,7 @@
  * checked in the order of Redis: the keys' types before the options. Sources are combined from the smallest to
  * the largest, as there: sums of fractions depend on the order.
  */
+import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { type Aggregate, aggregated, ScoredMembers } from './scored-members.ts';
@@ -72,6 +73,7 @@ export function operate(
     reply.error(ERRORS.syntax);
     return;
   }
+  if (!mayHoldKeys(context, keyCount)) return;
   const sources = findSources(context, numKeysAt + 1, keyCount);
   if (sources === null) return;
   const options = readOptions(context, operation, outcome, numKeysAt + 1 + keyCount, sources);

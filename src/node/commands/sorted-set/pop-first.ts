@@ -3,7 +3,7 @@ import { readKeysEnd, readPopCount } from '#node/commands/pop-from-first.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
-import { popMembers } from './pop-members.ts';
+import { mayPop, popMembers } from './pop-members.ts';
 
 export interface PopFirst {
   /** Arguments `from` up to, not including, `end` are the keys. */
@@ -35,6 +35,7 @@ export function popFirst(context: CommandContext, pop: PopFirst): boolean {
     if (found === 'refused') return true;
     if (found === 'none') continue;
     const count = Math.min(pop.count, keyspace.sortedSets.size);
+    if (!mayPop(context, keyAt, pop.highest, count)) return true;
     reply.array(2);
     reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));
     reply.array(count);

@@ -2,7 +2,10 @@
 import { raiseShrunk } from '#node/commands/raise.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { copyMember, findSortedSet } from './find-sorted-set.ts';
+import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
+
+/** Size of a score and of the headers in a reply. */
+const REPLY_BYTES_EACH = 32;
 
 /** ZPOPMIN and ZPOPMAX. Scores are nested with their members in RESP3, if a count is given. */
 export function popFromKey(context: CommandContext, highest: boolean): void {
@@ -23,9 +26,21 @@ export function popFromKey(context: CommandContext, highest: boolean): void {
   const found = findSortedSet(context, 1);
   if (found === 'refused') return;
   const count = found === 'none' ? 0 : Math.min(wanted, keyspace.sortedSets.size);
+  if (!mayPop(context, 1, highest, count)) return;
   const nested = args.count === 3 && reply.protocol === 3;
   reply.array(nested ? count : count * 2);
   popMembers(context, 1, highest, count, nested);
+}
+
+/** Does {@link popMembers} fit the memory budget? Returns false with the error written. */
+export function mayPop(
+  context: CommandContext,
+  keyAt: number,
+  highest: boolean,
+  count: number,
+): boolean {
+  const first = highest && count > 0 ? context.keyspace.sortedSets.size - count : 0;
+  return mayRemoveRanks(context, keyAt, first, count, REPLY_BYTES_EACH);
 }
 
 /**

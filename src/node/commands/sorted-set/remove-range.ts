@@ -4,7 +4,7 @@ import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Bounds } from './bounds.ts';
-import { copyMember, findSortedSet } from './find-sorted-set.ts';
+import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
 /** Removes what lies within `bounds`, read from arguments 2 and 3; `malformed` is the error when that fails. */
 export function removeWithin(
@@ -44,6 +44,7 @@ export function removeRanks(
   if (count > 0 && count === sortedSets.size) {
     keyspace.delete(bytes, keyStart, keyEnd);
   } else {
+    if (!mayRemoveRanks(context, 1, first, count, 0)) return;
     for (let left = count; left > 0; left--) {
       sortedSets.seek(first);
       copyMember(context);

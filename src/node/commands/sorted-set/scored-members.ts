@@ -4,6 +4,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
+import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/raise.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -11,7 +12,7 @@ import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 const INITIAL_MEMBERS = 64;
-/** More scores than this are given back by {@link ScoredMembers.clear}. */
+/** More scores than this are freed after the command. */
 const KEPT_MEMBERS = 4096;
 
 /** How the scores of one member in several keys become one. */
@@ -34,15 +35,19 @@ export class ScoredMembers {
   }
 
   /** Forgets everything. */
-  clear({ keyspace }: CommandContext): void {
+  clear(context: CommandContext): void {
+    this.#members.clear(context);
+  }
+
+  #release(): void {
     if (this.#scores.length > KEPT_MEMBERS) this.#scores = new Float64Array(INITIAL_MEMBERS);
-    this.#members.clear(keyspace.random);
+    this.#members.release();
   }
 
   /** Puts in a member that is not in. */
   append(member: ByteRange, score: number): void {
     this.#members.append(member.bytes, member.start, member.end);
-    this.#setScore(this.#members.places - 1, score);
+    if (!this.#members.overflowed) this.#setScore(this.#members.places - 1, score);
   }
 
   /** Puts in a member, or combines its score with the one that it has. */
@@ -61,8 +66,11 @@ export class ScoredMembers {
 
   /** Replies with the members by score, then bytes. */
   reply(context: CommandContext, withScores: boolean): void {
-    const { reply } = context;
-    if (this.#refused(context)) return;
+    if (!this.#refused(context)) this.#reply(context, withScores);
+    this.#release();
+  }
+
+  #reply({ reply }: CommandContext, withScores: boolean): void {
     const members = this.#members;
     reply.array(withScores && reply.protocol === 2 ? this.count * 2 : this.count);
     for (const place of this.#sorted()) {
@@ -74,8 +82,14 @@ export class ScoredMembers {
 
   /** They become the key of argument 1, whatever that was; replies how many they are. */
   store(context: CommandContext, event: KeyEvent): void {
+    const fits =
+      !this.#refused(context) && mayStore(context, 1, this.count, this.#members.byteLength);
+    if (fits) this.#store(context, event);
+    this.#release();
+  }
+
+  #store(context: CommandContext, event: KeyEvent): void {
     const { args, keyspace, reply } = context;
-    if (this.#refused(context)) return;
     const members = this.#members;
     const key = args.bytes;
     const keyStart = args.start(1);

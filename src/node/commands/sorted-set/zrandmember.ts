@@ -5,6 +5,8 @@ import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
 /** More members than this are not drawn with repetition: one small command must not fill the memory (rule W9). */
 const MOST_REPEATED = 2 ** 22;
+/** Drawn ranks are kept on the JavaScript heap. For more than this, a pass over the set needs no memory. */
+const MOST_DRAWN = 2 ** 18;
 const LEAST_COUNT = -0x7fff_ffff_ffff_ffffn;
 /** Redis halves the range of counts when each member brings its score. */
 const LARGEST_PAIRS = 2 ** 62;
@@ -50,13 +52,13 @@ function replyDrawn(context: CommandContext, count: number, withScores: boolean)
   const replies = count < 0 ? -count : Math.min(count, size);
   beginMembers(context, replies, withScores);
   if (count < 0) replyRepeated(context, replies, withScores);
-  else if (count < size * FEW) replyFew(context, replies, withScores);
+  else if (count < size * FEW && count <= MOST_DRAWN) replyFew(context, replies, withScores);
   else replyMany(context, replies, withScores);
 }
 
 function replyRepeated(context: CommandContext, count: number, withScores: boolean): void {
   const { random, sortedSets } = context.keyspace;
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < count && !context.reply.overflowed; i++) {
     sortedSets.random(random);
     replyMember(context, withScores);
   }

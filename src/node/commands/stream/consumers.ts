@@ -18,14 +18,21 @@ export function useConsumer(context: CommandContext, keyAt: number, nameAt: numb
   }
 }
 
-/** Each entry that changes hands is logged with the names of key, group and consumer: so many bytes at most. */
-const MOST_NAME_BYTES = 256 * 1024 * 1024;
+/** Size of the effect that moves one entry, besides the names of key, group and consumer. */
+const EFFECT_BYTES = 48;
 
 /**
- * How many entries one command may move from hand to hand (rule W9); only names of many thousand bytes make it matter.
+ * How many pending entries one command may claim, redeliver or acknowledge within the limit on its effects.
  * @param groupAt the argument that names the group; the consumer's name follows
  */
-export function mostMoved({ args }: CommandContext, keyAt: number, groupAt: number): number {
+export function mostMoved(
+  { args, keyspace, session }: CommandContext,
+  keyAt: number,
+  groupAt: number,
+): number {
   const nameBytes = args.length(keyAt) + args.length(groupAt) + args.length(groupAt + 1);
-  return Math.ceil(MOST_NAME_BYTES / (nameBytes + 1));
+  return Math.max(
+    1,
+    Math.floor((session.limits.writeBytes - keyspace.effects.length) / (nameBytes + EFFECT_BYTES)),
+  );
 }

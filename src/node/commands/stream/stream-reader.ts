@@ -2,6 +2,7 @@
  * What XREAD and XREADGROUP do, now or when they are woken: all keys, groups and ids are checked, then each stream
  * that has entries is given. `$` means the last id of the moment at which the command came.
  */
+import { mayGrow, mayHoldKeys, replyIsLost, roomToGrow } from '#node/commands/memory-limits.ts';
 import { HIGHEST, StreamId } from '#node/data/stream-id.ts';
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -15,6 +16,8 @@ const DOLLAR = 0x24;
 const GREATER = 0x3e;
 /** More ids than so many are not kept for the next command. */
 const KEPT_IDS = 16;
+/** Memory of an entry in the pending lists of its group and its consumer. */
+const PENDING_ENTRY_BYTES = 96;
 
 const from = new StreamId();
 const pendingId = new StreamId();
@@ -28,6 +31,7 @@ export function readStreams(context: CommandContext, forGroup: boolean): void {
   spare = reader;
   const { options } = reader;
   if (!options.read(context, forGroup)) return;
+  if (!mayHoldKeys(context, options.streamCount)) return;
   reader.begin();
   if (reader.tryAnswer(context)) return;
   if (options.timeoutMs < 0 || !context.session.mayBlock) {
@@ -62,6 +66,7 @@ export class StreamReader implements BlockedCommand {
     const { reply } = context;
     const { streamCount } = this.options;
     for (let i = 0; i < streamCount; i++) if (!this.#check(context, i)) return true;
+    if (this.options.groupAt > 0 && !mayGrow(context)) return true;
     this.#begun = true;
     const at = reply.beginArray();
     let given = 0;
@@ -123,8 +128,12 @@ export class StreamReader implements BlockedCommand {
     if (!from.increment()) return false;
     if (!keyspace.streams.seek(from)) return false;
     beginStream(context, keysAt + i);
-    const count = replyFromHere(context, HIGHEST, most);
-    if (groupAt > 0) this.#deliver(context, i, count);
+    const count = replyFromHere(
+      context,
+      HIGHEST,
+      groupAt > 0 ? Math.min(most, mostDelivered(context)) : most,
+    );
+    if (groupAt > 0 && !replyIsLost(context)) this.#deliver(context, i, count);
     return true;
   }
 
@@ -164,6 +173,11 @@ export class StreamReader implements BlockedCommand {
     }
     reply.endArray(at, count);
   }
+}
+
+/** How many more entries may become pending before the keyspace exceeds its budget. The next read gets the rest. */
+function mostDelivered(context: CommandContext): number {
+  return Math.max(1, Math.floor(roomToGrow(context) / PENDING_ENTRY_BYTES));
 }
 
 /** The name of the stream of argument `keyAt`, whose entries follow. */

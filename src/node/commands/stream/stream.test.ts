@@ -121,15 +121,21 @@ test('W9: long names do not fill the log: fewer entries are moved at once, and X
   const group = 'g'.repeat(12_000_000);
   engine.call('XGROUP', 'CREATE', 's', group, '0');
   const count = (reply: string): number => reply.split('\r\nf\r\n').length - 1;
+  engine.limits = { ...engine.limits, writeBytes: 23.5 * group.length };
+  const call = (...words: string[]): string => {
+    engine.keyspace.effects.clear();
+    return engine.call(...words);
+  };
   const read = (after: string): number =>
-    count(engine.call('XREADGROUP', 'GROUP', group, 'c', 'STREAMS', 's', after));
+    count(call('XREADGROUP', 'GROUP', group, 'c', 'STREAMS', 's', after));
   expect(read('>')).toBe(40);
   expect([read('0'), read('23-0')]).toEqual([23, 17]);
-  const claimed = engine.call('XAUTOCLAIM', 's', group, 'd', '0', '0');
-  expect([count(claimed), claimed.includes('24-0')]).toEqual([23, true]);
+  // creating the consumer logs the names once, too
+  const claimed = call('XAUTOCLAIM', 's', group, 'd', '0', '0');
+  expect([count(claimed), claimed.includes('23-0')]).toEqual([22, true]);
   const ids = Array.from({ length: 40 }, (_, i) => `${i + 1}-0`);
-  expect(engine.call('XACK', 's', group, ...ids)).toMatch(/^-ERR too many elements/);
-  expect(engine.call('XACK', 's', group, ...ids.slice(20))).toBe(':20\r\n');
+  expect(call('XACK', 's', group, ...ids)).toMatch(/^-ERR key length multiplied/);
+  expect(call('XACK', 's', group, ...ids.slice(20))).toBe(':20\r\n');
 });
 
 test('`~` without LIMIT takes a hundred full nodes away at most', () => {

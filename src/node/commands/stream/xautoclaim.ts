@@ -1,4 +1,5 @@
 /** XAUTOCLAIM: hands a consumer what others of its group have left pending for long. */
+import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream-id.ts';
@@ -41,7 +42,7 @@ function run(context: CommandContext): void {
       return;
     }
   }
-  if (!findGroupOfKey(context)) return;
+  if (!findGroupOfKey(context) || !mayGrow(context)) return;
   useConsumer(context, 1, 3);
   claim(context, Math.min(count, mostMoved(context, 1, 2)), leastIdleMs, onlyIds);
 }

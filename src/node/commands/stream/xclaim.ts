@@ -1,4 +1,5 @@
 /** XCLAIM: makes pending entries those of another consumer. */
+import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream-id.ts';
@@ -76,6 +77,7 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.tooManyForKey);
     return;
   }
+  if (!mayGrow(context)) return;
   const groups = keyspace.streamGroups;
   if (lastId.compare(groups.lastDeliveredId) > 0) {
     groups.setId(args.bytes, args.start(1), args.end(1), lastId, groups.entriesRead);

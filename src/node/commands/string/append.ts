@@ -16,7 +16,7 @@ function run(context: CommandContext): void {
     return;
   }
   const length = keyspace.value.length;
-  if (!sizeAllowed(context, length + args.length(2))) return;
+  if (!sizeAllowed(context, length + args.length(2), length)) return;
   const valueStart = args.start(2);
   const valueEnd = args.end(2);
   reply.integer(

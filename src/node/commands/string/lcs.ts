@@ -2,7 +2,12 @@
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { LONGEST_STRING_BYTES } from './size-limit.ts';
-import { type CommonSubsequence, longestCommonSubsequence, tableBytes } from './subsequence.ts';
+import {
+  type CommonSubsequence,
+  longestCommonSubsequence,
+  redisTableBytes,
+  workingBytes,
+} from './subsequence.ts';
 
 interface LcsOptions {
   lengthOnly: boolean;
@@ -13,8 +18,8 @@ interface LcsOptions {
 
 function run(context: CommandContext): void {
   const { reply } = context;
-  const a = copyString(context, 1);
-  const b = copyString(context, 2);
+  const a = viewOfString(context, 1);
+  const b = viewOfString(context, 2);
   if (a === null || b === null) {
     reply.error(ERRORS.lcsNotStrings);
     return;
@@ -25,8 +30,12 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.lcsLengthAndIndexes);
     return;
   }
-  if (tableBytes(a.length, b.length) > LONGEST_STRING_BYTES) {
+  if (redisTableBytes(a.length, b.length) > LONGEST_STRING_BYTES) {
     reply.error(ERRORS.lcsMemory);
+    return;
+  }
+  if (workingBytes(a.length, b.length) > context.session.limits.replyBytes) {
+    reply.error(ERRORS.resultTooLarge);
     return;
   }
   const common = longestCommonSubsequence(a, b);
@@ -36,12 +45,12 @@ function run(context: CommandContext): void {
 }
 
 /** The string of argument `i`, empty when the key is not there; null when it is no string. */
-function copyString({ args, keyspace }: CommandContext, i: number): Uint8Array | null {
+function viewOfString({ args, keyspace }: CommandContext, i: number): Uint8Array | null {
   const type = keyspace.find(args.bytes, args.start(i), args.end(i));
   if (type === 'none') return new Uint8Array(0);
   if (type !== 'string') return null;
   const { value } = keyspace;
-  return value.bytes.slice(value.start, value.end);
+  return value.bytes.subarray(value.start, value.end);
 }
 
 /** null with the error written. */

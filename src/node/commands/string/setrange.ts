@@ -15,11 +15,12 @@ function run(context: CommandContext): void {
   }
   const found = findString(context, 1);
   if (found === 'refused') return;
+  const length = found === 'none' ? 0 : keyspace.value.length;
   if (args.length(3) === 0) {
-    reply.integer(found === 'none' ? 0 : keyspace.value.length);
+    reply.integer(length);
     return;
   }
-  if (!sizeAllowed(context, offset + args.length(3))) return;
+  if (!sizeAllowed(context, offset + args.length(3), length)) return;
   const valueStart = args.start(3);
   const valueEnd = args.end(3);
   reply.integer(

@@ -17,15 +17,18 @@ export interface CommonSubsequence {
   readonly runs: readonly CommonRun[];
 }
 
-/** Bytes of the table that {@link longestCommonSubsequence} needs for strings of these lengths. */
-export function tableBytes(aLength: number, bLength: number): number {
+/** Size of Redis' table for strings of these lengths. The time that the search takes is proportional to it. */
+export function redisTableBytes(aLength: number, bLength: number): number {
   return (aLength + 1) * (bLength + 1) * 4;
 }
 
+/** Memory that {@link longestCommonSubsequence} needs. */
+export function workingBytes(aLength: number, bLength: number): number {
+  return (aLength * bLength) / 8 + bLength * 4;
+}
+
 export function longestCommonSubsequence(a: Uint8Array, b: Uint8Array): CommonSubsequence {
-  const width = b.length + 1;
-  const table = fillTable(a, b);
-  const length = table[a.length * width + b.length];
+  const { goesUp, length } = fillTable(a, b);
   const bytes = new Uint8Array(length);
   const runs: CommonRun[] = [];
   let run: CommonRun | null = null as CommonRun | null;
@@ -43,7 +46,8 @@ export function longestCommonSubsequence(a: Uint8Array, b: Uint8Array): CommonSu
       i--;
       j--;
     } else {
-      if (table[(i - 1) * width + j] > table[i * width + j - 1]) i--;
+      const cell = (i - 1) * b.length + j - 1;
+      if ((goesUp[cell >>> 3] & (1 << (cell & 7))) !== 0) i--;
       else j--;
       ended = run !== null;
     }
@@ -55,15 +59,26 @@ export function longestCommonSubsequence(a: Uint8Array, b: Uint8Array): CommonSu
   return { length, bytes, runs };
 }
 
-function fillTable(a: Uint8Array, b: Uint8Array): Uint32Array {
-  const width = b.length + 1;
-  const table = new Uint32Array((a.length + 1) * width);
-  for (let i = 1; i <= a.length; i++) {
-    const row = i * width;
-    for (let j = 1; j <= b.length; j++) {
-      if (a[i - 1] === b[j - 1]) table[row + j] = table[row - width + j - 1] + 1;
-      else table[row + j] = Math.max(table[row - width + j], table[row + j - 1]);
+/** The table has one bit for each pair of positions: set if the path back from there goes up (shortens `a`). */
+function fillTable(a: Uint8Array, b: Uint8Array): { goesUp: Uint8Array; length: number } {
+  const goesUp = new Uint8Array(Math.ceil((a.length * b.length) / 8));
+  // the lengths of the common subsequences in the previous row, replaced from the left by those in this row
+  const row = new Uint32Array(b.length);
+  let cell = 0;
+  for (const byte of a) {
+    let diagonal = 0;
+    let left = 0;
+    for (let j = 0; j < b.length; j++, cell++) {
+      const up = row[j];
+      if (byte === b[j]) {
+        left = diagonal + 1;
+      } else if (up > left) {
+        left = up;
+        goesUp[cell >>> 3] |= 1 << (cell & 7);
+      }
+      row[j] = left;
+      diagonal = up;
     }
   }
-  return table;
+  return { goesUp, length: row.at(-1) ?? 0 };
 }

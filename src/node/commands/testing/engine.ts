@@ -7,6 +7,7 @@ import { invariant } from '#base/invariant.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import { ServerSettings } from '#node/commands/server/settings.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
@@ -34,6 +35,14 @@ function untouched(name: string, known: Readonly<Record<string, unknown>> = {}):
 export class Engine {
   readonly keyspace: Keyspace;
   readonly reply = new ReplyWriter();
+  /** Those of a large member. */
+  limits: CommandLimits = {
+    bulkBytes: 512 << 20,
+    queryBufferBytes: 1 << 30,
+    replyBytes: 1 << 30,
+    writeBytes: 1 << 30,
+    overshootBytes: 1 << 30,
+  };
   readonly #decoder = new RequestDecoder();
   readonly #keys = new KeyPositions();
   readonly #settings: ServerSettings;
@@ -119,7 +128,11 @@ export class Engine {
       reply: this.reply,
       keyspace: this.keyspace,
       place: 0,
-      session: untouched(`${spec.name}: session`, { database: 0 }) as SessionPort,
+      session: untouched(`${spec.name}: session`, {
+        database: 0,
+        inTransaction: false,
+        limits: this.limits,
+      }) as SessionPort,
       node: untouched(`${spec.name}: node`, {
         clusterMode: true,
         functions: { running: null },

@@ -1,12 +1,15 @@
 /** WATCH: EXEC will run nothing if one of these keys changes before it. */
+import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-function run({ args, reply, session }: CommandContext): void {
+function run(context: CommandContext): void {
+  const { args, reply, session } = context;
   if (session.inTransaction) {
     reply.error(ERRORS.watchInsideMulti);
     return;
   }
+  if (!mayHoldKeys(context, args.count - 1, session.watchBytes)) return;
   for (let at = 1; at < args.count; at++) session.watch(args.bytes, args.start(at), args.end(at));
   reply.ok();
 }

@@ -22,6 +22,7 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { Caches } from '#node/session/caches.ts';
+import { ClientMemory } from '#node/session/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection.ts';
 import { isOfType } from '#node/session/describe.ts';
 import type { Refusal, SessionHost } from '#node/session/host.ts';
@@ -179,6 +180,9 @@ export class TestHost implements SessionHost {
   waitsForCommit = true;
   formatLevel = 3;
   readonly replies = new ReplyWriter();
+  /** Call `clientMemory.refresh` after a change. */
+  clientLimits = { clientBytes: Infinity, replyBytes: 1 << 30, unusedBytes: 0, sharedBytes: 0 };
+  readonly clientMemory = new ClientMemory(() => this.clientLimits);
   readonly pushes = new Pushes(this);
   readonly publisher = new Publisher(this.pushes, () => undefined, 1 << 20);
   readonly caches = new Caches(this);

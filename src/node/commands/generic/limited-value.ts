@@ -1,0 +1,65 @@
+/** Builds the value of RESTORE and stops as soon as it exceeds the memory budget: a payload can expand a lot. */
+import type { ByteRange } from '#base/byte-range.ts';
+import { effectBytesOf, writeRefusal } from '#node/commands/memory-limits.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
+import type { NewValue } from '#node/keyspace/new-value.ts';
+import { TooLargeError } from '#node/rdb/damage.ts';
+import type { ValueTaker } from '#node/rdb/value-reader.ts';
+import type { CollectionName } from '#node/rdb/value-types.ts';
+
+/** Its methods throw {@link TooLargeError} with {@link refusal} set. */
+export class LimitedValue implements ValueTaker {
+  refusal: string | null = null;
+  readonly #context: CommandContext;
+  readonly #value: NewValue;
+  readonly #heldBytesBefore: number;
+  #effectBytes = 0;
+
+  constructor(context: CommandContext) {
+    this.#context = context;
+    this.#value = context.keyspace.newValue;
+    this.#heldBytesBefore = context.keyspace.heldBytes;
+  }
+
+  begin(type: CollectionName): void {
+    this.#value.begin(type);
+  }
+
+  addString(value: ByteRange): void {
+    this.#check(value.length);
+    this.#value.addString(value);
+  }
+
+  addField(field: ByteRange, value: ByteRange): boolean {
+    this.#check(field.length + value.length);
+    return this.#value.addField(field, value);
+  }
+
+  addMember(member: ByteRange): boolean {
+    this.#check(member.length);
+    return this.#value.addMember(member);
+  }
+
+  addScored(score: number, member: ByteRange): boolean {
+    this.#check(member.length);
+    return this.#value.addScored(score, member);
+  }
+
+  addElement(element: ByteRange): void {
+    this.#check(element.length);
+    this.#value.addElement(element);
+  }
+
+  addPart(part: ByteRange): boolean {
+    this.#check(part.length);
+    return this.#value.addPart(part);
+  }
+
+  #check(bytes: number): void {
+    const { args, keyspace } = this.#context;
+    this.#effectBytes += effectBytesOf(args.length(1), 1, bytes);
+    const addedBytes = keyspace.heldBytes - this.#heldBytesBefore;
+    this.refusal = writeRefusal(this.#context, addedBytes + bytes, this.#effectBytes, addedBytes);
+    if (this.refusal !== null) throw new TooLargeError(this.refusal);
+  }
+}

@@ -1,0 +1,46 @@
+/** The memory that a copy of a value needs. */
+import type { ByteRange } from '#base/byte-range.ts';
+import type { ElementTaker, Keyspace } from '#node/keyspace/keyspace.ts';
+
+class ContentSize implements ElementTaker {
+  bytes = 0;
+
+  addString(value: ByteRange): void {
+    this.bytes += value.length;
+  }
+
+  addSize(): void {
+    // only the content is measured
+  }
+
+  addField(field: ByteRange, value: ByteRange): void {
+    this.bytes += field.length + value.length;
+  }
+
+  addMember(member: ByteRange): void {
+    this.bytes += member.length;
+  }
+
+  addScored(_score: number, member: ByteRange): void {
+    this.bytes += member.length;
+  }
+
+  addElement(_index: number, element: ByteRange): void {
+    this.bytes += element.length;
+  }
+
+  addPart(part: ByteRange): void {
+    this.bytes += part.length;
+  }
+}
+
+/**
+ * Bytes of the value that was found last. It visits every element, because MEMORY USAGE only samples a large
+ * collection and can miss a few very large elements.
+ */
+export function sizeOfFound(keyspace: Keyspace): number {
+  const estimate = keyspace.memoryOfFound();
+  const content = new ContentSize();
+  keyspace.giveFound(content);
+  return Math.max(estimate, content.bytes);
+}

@@ -1,0 +1,73 @@
+/**
+ * Collects garbage before the process reaches its memory limit.
+ *
+ * The budget bounds live memory. V8 does not know the limit of the whole process, and lets the heap and discarded
+ * buffers grow by tens of MiB before it collects them. So the member requests a collection when its resident memory
+ * is close to the limit and has grown since the last one.
+ *
+ * The young generation is never collected away: under load it grows to 64 MiB. On a small member it is stopped earlier.
+ */
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+const MIB = 1024 * 1024;
+/** Collections begin this far below the limit, or at three quarters of a small limit. */
+const MARGIN_BYTES = 128 * MIB;
+/** The growth that justifies another collection. */
+const GROWTH_BYTES = 24 * MIB;
+/** Below this memory limit, the young generation stops growing when it has reached the following size. */
+const SMALL_MEMBER_BYTES = 1024 * MIB;
+const SMALL_YOUNG_BYTES = 12 * MIB;
+/** Reading the resident size takes a system call. */
+const CHECK_EVERY_MS = 5;
+
+export class GarbageWatch {
+  readonly #thresholdBytes: number;
+  /** The lowest resident size since the last collection. */
+  #lowestBytes = 0;
+  /** The resident size when the young generation was last measured, or the lowest since then. */
+  #measuredAtBytes = 0;
+  #checkedAtMs = 0;
+  #limitsYoungGeneration: boolean;
+
+  /** @param memoryLimitBytes 0 for no limit. */
+  constructor(memoryLimitBytes: number) {
+    const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;
+    this.#limitsYoungGeneration = limit < SMALL_MEMBER_BYTES;
+    this.#thresholdBytes = Math.max(limit - MARGIN_BYTES, limit * 0.75);
+  }
+
+  /** Call it often, between commands. */
+  check(nowMs: number): void {
+    if (nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
+    this.#checkedAtMs = nowMs;
+    const residentBytes = process.memoryUsage.rss();
+    if (this.#limitsYoungGeneration && residentBytes > this.#measuredAtBytes + MIB) {
+      this.#measuredAtBytes = residentBytes;
+      this.#limitYoungGeneration();
+    }
+    this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
+    this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
+    if (residentBytes < Math.max(this.#thresholdBytes, this.#lowestBytes + GROWTH_BYTES)) return;
+    collectGarbage();
+    this.#lowestBytes = process.memoryUsage.rss();
+  }
+
+  #limitYoungGeneration(): void {
+    const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+    if (young === undefined || young.space_size < SMALL_YOUNG_BYTES) return;
+    setFlagsFromString('--semi-space-growth-factor=1');
+    this.#limitsYoungGeneration = false;
+  }
+}
+
+let collect: (() => void) | null = null;
+
+/** Takes some milliseconds, because keys and values are not on the heap. */
+export function collectGarbage(): void {
+  if (collect === null) {
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as () => void;
+  }
+  collect();
+}

@@ -1,0 +1,263 @@
+/**
+ * The account of all memory that client connections use, on the client port and the Sentinel port. It is the
+ * equivalent of Redis' `maxmemory-clients`.
+ *
+ * A connection has a fixed cost (socket, TLS state) and buffers (unread input, queued MULTI, watched and awaited keys,
+ * unsent replies and pushes). Subscriptions and tracked keys are shared and count like fixed costs. A connection whose
+ * fixed cost does not fit is refused. As buffers fill up, the account reacts in steps:
+ *
+ * 1. Above half of their limit, each connection may leave only a little output unsent.
+ * 2. Above the limit, no commands run, so that clients can read their replies.
+ * 3. If that does not help within a grace period, the connections with the largest buffers are closed.
+ * 4. Above the limit by more than one reply, they are closed at once.
+ *
+ * Invariant: a connection stays in the account until its socket is closed, because the socket holds its unsent output.
+ */
+import type { ClientConnection } from './connection.ts';
+
+const KIB = 1024;
+
+/** Measured fixed costs of a connection, in bytes. A proxied connection has this cost at both members. */
+const PLAIN_CONNECTION_BYTES = 6 * KIB;
+const TLS_CONNECTION_BYTES = 48 * KIB;
+export const PROXIED_CONNECTION_BYTES = 128 * KIB;
+
+/** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
+export const UNCOUNTED_BYTES = 2 * KIB;
+/** How long the buffers may stay above their limit. */
+const GRACE_MS = 500;
+/** There is no grace period for this long after an eviction, so that one client cannot stall the others repeatedly. */
+const STRICT_MS = 10_000;
+/** Eviction frees a little more than necessary. */
+const EVICTION_TARGET = 0.9;
+/** The part of the budget that fixed costs always leave for buffers. */
+const BUFFER_SHARE = 1 / 4;
+/** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
+const BORROWED_SHARE = 3 / 4;
+const BORROWED_BUFFER_SHARE = 1 / 4;
+
+export function connectionBytes({ tls }: Pick<ClientConnection, 'tls'>): number {
+  return tls ? TLS_CONNECTION_BYTES : PLAIN_CONNECTION_BYTES;
+}
+
+/** A connection, as the account sees it. */
+export interface MemoryUser {
+  /** The current size of its buffers. */
+  readonly bufferBytes: number;
+  /** CLIENT NO-EVICT: it is closed only if closing all others is not enough. */
+  readonly noEvict: boolean;
+  /** Closes the socket at once. */
+  evict(): void;
+  /** Continues after {@link MemoryShare.waitIfOver}. */
+  resume(): void;
+}
+
+/** What the account depends on, in bytes. */
+export interface ClientMemoryLimits {
+  /** For all clients when the keyspace is full; infinite for no limit. */
+  readonly clientBytes: number;
+  /** The largest reply. */
+  readonly replyBytes: number;
+  /** The part of `maxmemory` that holds no data. */
+  readonly unusedBytes: number;
+  /** Subscriptions and tracked keys. */
+  readonly sharedBytes: number;
+}
+
+/** One connection's entry in the account. */
+export class MemoryShare {
+  /** For {@link ClientMemory} only: the counted buffer bytes, and the position among the shares that have any. */
+  countedBytes = 0;
+  position = -1;
+  state: 'open' | 'evicted' | 'closed' = 'open';
+  readonly user: MemoryUser;
+  readonly fixedBytes: number;
+  readonly #account: ClientMemory;
+
+  constructor(account: ClientMemory, user: MemoryUser, fixedBytes: number) {
+    this.#account = account;
+    this.user = user;
+    this.fixedBytes = fixedBytes;
+  }
+
+  /** Counts the current buffers. Closes no connection, so it is safe in the middle of a command. */
+  measure(): void {
+    if (this.state !== 'open') return;
+    const { bufferBytes } = this.user;
+    const bytes = bufferBytes > UNCOUNTED_BYTES ? bufferBytes : 0;
+    if (bytes !== this.countedBytes) this.#account.count(this, bytes);
+  }
+
+  /** As {@link measure}, but may close any connection, including this one. */
+  update(): void {
+    this.measure();
+    if (this.#account.isOver) this.#account.evictIfFull();
+  }
+
+  /** True if the connection must not run commands now. Its `resume` is called later. */
+  waitIfOver(): boolean {
+    if (!this.#account.isOver) return false;
+    if (this.state === 'open') this.#account.waiting.add(this);
+    return true;
+  }
+
+  /** The socket is closed. */
+  close(): void {
+    if (this.state !== 'closed') this.#account.close(this);
+  }
+}
+
+export class ClientMemory {
+  /** Connections that were closed to free memory. */
+  evictedCount = 0;
+  /** Buffers take more than half of their limit. */
+  isTight = false;
+  /** Buffers take more than their limit. */
+  isOver = false;
+  /** Connections that stopped because of {@link isOver}, in that order. */
+  readonly waiting = new Set<MemoryShare>();
+  readonly #limits: () => ClientMemoryLimits;
+  readonly #counted: MemoryShare[] = [];
+  #fixedBytes = 0;
+  #bufferBytes = 0;
+  /** The part of the buffers that belongs to evicted connections, whose sockets are about to close. */
+  #evictedBytes = 0;
+  // As of the last refresh.
+  #bufferLimitBytes = Number.POSITIVE_INFINITY;
+  #ceilingBytes = Number.POSITIVE_INFINITY;
+  #borrowedBytes = 0;
+  /** Monotonic times. */
+  #overSinceMs = Number.POSITIVE_INFINITY;
+  #strictUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(limits: () => ClientMemoryLimits) {
+    this.#limits = limits;
+  }
+
+  get usedBytes(): number {
+    return this.#fixedBytes + this.#bufferBytes + this.#limits().sharedBytes;
+  }
+
+  /** The current limit of {@link usedBytes}; 0 for none. */
+  get limitBytes(): number {
+    const { clientBytes, unusedBytes } = this.#limits();
+    if (clientBytes === Number.POSITIVE_INFINITY) return 0;
+    return Math.floor(clientBytes + unusedBytes * BORROWED_SHARE);
+  }
+
+  /** The part of `maxmemory` that fixed costs occupy. Keys cannot use it until connections close. */
+  get borrowedBytes(): number {
+    return this.#borrowedBytes;
+  }
+
+  /** No further buffer may be filled. */
+  get isFull(): boolean {
+    return this.#bufferBytes > this.#ceilingBytes;
+  }
+
+  /** {@link resumeWaiting} has work to do. */
+  get mayResume(): boolean {
+    return this.waiting.size > 0 && !this.isOver;
+  }
+
+  /** Do more connections with these fixed costs fit? */
+  hasRoomFor(bytes: number): boolean {
+    const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
+    const room = clientBytes * (1 - BUFFER_SHARE) + unusedBytes * BORROWED_SHARE;
+    return this.#fixedBytes + sharedBytes + bytes <= room;
+  }
+
+  open(user: MemoryUser, fixedBytes: number): MemoryShare {
+    this.#fixedBytes += fixedBytes;
+    return new MemoryShare(this, user, fixedBytes);
+  }
+
+  /** Reads the limits again. Call it at each tick. */
+  refresh(): void {
+    const { clientBytes, replyBytes, unusedBytes, sharedBytes } = this.#limits();
+    const fixedBytes = this.#fixedBytes + sharedBytes;
+    const leftBytes = clientBytes + unusedBytes * BORROWED_SHARE - fixedBytes;
+    this.#bufferLimitBytes = Math.max(
+      clientBytes * BUFFER_SHARE,
+      Math.min(leftBytes, clientBytes + unusedBytes * BORROWED_BUFFER_SHARE),
+    );
+    this.#ceilingBytes = this.#bufferLimitBytes + replyBytes;
+    this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * (1 - BUFFER_SHARE));
+    this.#evaluate();
+  }
+
+  /** Closes connections if the buffers have been above their limit for too long. Call it between commands. */
+  enforce(nowMs: number): void {
+    if (!this.isOver) return;
+    // a socket does not report every write that it completes
+    for (const share of this.#counted.slice()) share.measure();
+    if (!this.isOver) return;
+    this.#overSinceMs = Math.min(this.#overSinceMs, nowMs);
+    if (nowMs < this.#overSinceMs + GRACE_MS && nowMs >= this.#strictUntilMs) return;
+    this.#strictUntilMs = nowMs + STRICT_MS;
+    if (this.#bufferBytes - this.#evictedBytes > this.#bufferLimitBytes) this.#evictLargest();
+  }
+
+  /** Lets waiting connections continue for as long as there is room. */
+  resumeWaiting(): void {
+    if (this.waiting.size === 0) return;
+    for (const share of this.waiting) {
+      if (this.isOver) return;
+      this.waiting.delete(share);
+      share.user.resume();
+    }
+  }
+
+  // For MemoryShare only.
+
+  count(share: MemoryShare, bytes: number): void {
+    this.#bufferBytes += bytes - share.countedBytes;
+    share.countedBytes = bytes;
+    if (bytes === 0) this.#unlist(share);
+    else if (share.position < 0) share.position = this.#counted.push(share) - 1;
+    this.#evaluate();
+  }
+
+  evictIfFull(): void {
+    if (this.#bufferBytes - this.#evictedBytes > this.#ceilingBytes) this.#evictLargest();
+  }
+
+  close(share: MemoryShare): void {
+    if (share.state === 'evicted') this.#evictedBytes -= share.countedBytes;
+    share.state = 'closed';
+    this.#fixedBytes -= share.fixedBytes;
+    this.waiting.delete(share);
+    this.count(share, 0);
+  }
+
+  #unlist(share: MemoryShare): void {
+    if (share.position < 0) return;
+    const counted = this.#counted;
+    const last = counted[counted.length - 1];
+    last.position = share.position;
+    counted[last.position] = last;
+    counted.pop();
+    share.position = -1;
+  }
+
+  #evaluate(): void {
+    this.isTight = this.#bufferBytes * 2 > this.#bufferLimitBytes;
+    this.isOver = this.#bufferBytes > this.#bufferLimitBytes;
+    if (!this.isOver) this.#overSinceMs = Number.POSITIVE_INFINITY;
+  }
+
+  #evictLargest(): void {
+    const candidates = this.#counted.toSorted(
+      (a, b) => Number(a.user.noEvict) - Number(b.user.noEvict) || b.countedBytes - a.countedBytes,
+    );
+    for (const share of candidates) {
+      const keptBytes = this.#bufferBytes - this.#evictedBytes;
+      if (keptBytes <= this.#bufferLimitBytes * EVICTION_TARGET) return;
+      if (share.state !== 'open') continue;
+      share.state = 'evicted';
+      this.#evictedBytes += share.countedBytes;
+      this.evictedCount++;
+      share.user.evict();
+    }
+  }
+}
