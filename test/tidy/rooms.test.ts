@@ -196,6 +196,7 @@ const ROOMS: Record<string, Room> = {
       '#node/snapshot',
       '#node/keyspace',
       '#node/cluster/descriptor.ts',
+      '#node/config/budget.ts',
       '#operator/nodeclient',
       'node:',
     ],

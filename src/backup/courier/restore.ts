@@ -2,6 +2,7 @@
 import type { RestoreTask } from '#backup/catalogue/task.ts';
 import { Reshape } from '#backup/convert/reshape.ts';
 import type { Store } from '#backup/store/store.ts';
+import { loadableBytes } from '#node/config/budget.ts';
 import { type Content, openContent } from './content.ts';
 import { CourierError } from './errors.ts';
 import { clientsOf } from './members.ts';
@@ -28,7 +29,7 @@ export async function restore(task: RestoreTask, store: Store, say: Say): Promis
     const progress = new Progress(say);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
-        if (totalBytes > maxmemoryBytes) refuse(shard.name, totalBytes, maxmemoryBytes);
+        checkFit(shard.name, totalBytes, maxmemoryBytes);
       }
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };
@@ -58,12 +59,13 @@ function refuseUnfit(
     throw new CourierError('DoesNotFit', what);
   }
   for (const { name, slots } of cluster.shards) {
-    const bytes = content.memoryFor(slots);
-    if (bytes > maxmemoryBytes) refuse(name, bytes, maxmemoryBytes);
+    checkFit(name, content.memoryFor(slots), maxmemoryBytes);
   }
 }
 
-function refuse(shard: string, bytes: number, maxmemoryBytes: number): never {
+/** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
+function checkFit(shard: string, bytes: number, maxmemoryBytes: number): void {
+  if (bytes <= maxmemoryBytes || bytes <= loadableBytes(maxmemoryBytes)) return;
   const what =
     `shard ${shard} would take ${mebibytes(bytes)} of memory or more, and its members have ` +
     `${mebibytes(maxmemoryBytes)} for keys: more shards or more memory are needed`;
