@@ -103,6 +103,15 @@ test.each([
   expect(other.connection.take()).toBe('');
 });
 
+test('a script that collects replies until the interpreter is full is rolled back', () => {
+  const { host, client } = start(0);
+  host.node.settings.set('maxmemory', '8mb');
+  client.send('SET', 'large', 'x'.repeat(1e5));
+  const collect = "local t = {} for i = 1, math.huge do t[i] = redis.call('GET', 'large') .. i end";
+  expect(evaluate(host, client, `${WRITE} ${collect}`)).toMatch(/^-ERR not enough memory/);
+  expect(client.send('GET', 'k')).toBe('$3\r\nold\r\n');
+});
+
 test('a script that cannot be undone logs nothing of its unit, and the keyspace is reloaded', () => {
   const { host, client } = start();
   client.send('HSET', 'h', 'f', 'x'.repeat(5000));

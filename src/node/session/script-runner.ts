@@ -49,6 +49,8 @@ const LARGE_REPLY_BYTES = 64 * 1024;
 
 /** The errors of `writeRefusal`. */
 const OVER_BUDGET = /^-(?:OOM command not allowed: it needs|ERR write exceeds the limit)/;
+/** The error of a script that exceeded the interpreter's memory limit. */
+const INTERPRETER_FULL = /^ERR (?:user_\w+:\d+: )?not enough memory/;
 
 const MINUS = 0x2d;
 const NO_ERROR = new Uint8Array();
@@ -273,6 +275,14 @@ export class ScriptRunner implements LuaHost {
       const { bytes, replyStart, replyEnd } = engine;
       this.#fail(isKill ? text(bytes, replyStart + 1, replyEnd - 2) : this.#endedWith);
       return;
+    }
+    if (outcome === 'failed' && this.#budget.hasWritten) {
+      const error = text(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);
+      // Redis has no such limit, so a script cannot be expected to be safe when it fails there.
+      if (INTERPRETER_FULL.test(error)) {
+        this.#fail(error);
+        return;
+      }
     }
     if (this.#repeatsError(engine)) {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
