@@ -11,6 +11,8 @@
 #define DEEPEST_REPLY 2000
 /* A larger buffer is not kept. */
 #define KEPT_BORDER (1 << 20)
+/* A reply of this size gets a buffer for the largest allowed reply at once. */
+#define LARGE_REPLY (4 << 20)
 
 Border border;
 
@@ -46,6 +48,8 @@ void begin_reply(int protocol, size_t most) {
 static void put(const char *bytes, size_t count) {
   if (border.length + count > most_bytes) too_long = 1;
   if (too_long) return;
+  /* Growing step by step would leave every smaller copy behind in memory; pages that are never written cost nothing. */
+  if (border.length + count > LARGE_REPLY && most_bytes != SIZE_MAX) reserve(most_bytes);
   memcpy(reserve(border.length + count) + border.length, bytes, count);
   border.length += count;
 }
