@@ -116,7 +116,8 @@ export class Eviction {
   /** Goes to the record that is to go; 0 when there is none. */
   #choose(): number {
     const { index } = this.#store;
-    if ((this.#onlyVolatile ? index.expiringCount : index.size) === 0) return 0;
+    const keyCount = index.size - index.counts[PLACES_TABLE];
+    if ((this.#onlyVolatile ? index.expiringCount : keyCount) === 0) return 0;
     switch (this.#policy) {
       case 'noeviction':
         return 0;
