@@ -67,6 +67,11 @@ export class Transaction {
     return this.entries.some((entry) => entry.isWrite);
   }
 
+  /** Something queued may change keys although it is no write command: a script, or PFCOUNT. */
+  get mayReplicate(): boolean {
+    return this.entries.some((entry) => entry.mayReplicate);
+  }
+
   /** Something queued changes keys of any slot. */
   get writesAll(): boolean {
     return this.entries.some((entry) => entry.isWrite && !entry.hasKeys);

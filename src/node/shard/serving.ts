@@ -271,7 +271,7 @@ export class ServingHost implements SessionHost, Clients {
       if (slot < 0 || this.owns(slot)) return null;
       return this.#routes.toOwner(slot, session.connection.listener);
     }
-    const changes = write || entry.mayReplicate;
+    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
     if (this.#moves.active && this.#member.state === 'primary') {
       if (this.moveWaiters.holds(session, entry, slot, changes)) return PARK;
     }

@@ -66,7 +66,7 @@ export const pfcount: CommandSpec = {
   since: '2.8.9',
   summary: 'Estimates how many different elements were added to one or more HyperLogLogs.',
   complexity: 'O(1) for one key, O(N) for N of them, with a large constant',
-  flags: ['readonly'],
+  flags: ['readonly', 'may_replicate'],
   categories: ['hyperloglog', 'read'],
   keys: [{ flags: ['RW', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
   scope: 'keys',
