@@ -9,7 +9,11 @@ import { MUTANTS, type Mutant } from './mutants.ts';
 
 /** From now on the files that `mutant` changes are loaded with its bug. */
 export function plant(name: string): void {
-  const patched = patchedSources(name);
+  plantPatches(mutantCalled(name));
+}
+
+export function plantPatches(mutant: Mutant): void {
+  const patched = sourcesOf(mutant);
   registerHooks({
     load: (url, context, nextLoad) => {
       const source = patched.get(url);
@@ -21,8 +25,16 @@ export function plant(name: string): void {
 
 /** The changed sources by URL; throws when a text is not found. */
 export function patchedSources(name: string): ReadonlyMap<string, string> {
-  const mutant = MUTANTS.find((candidate) => candidate.name === name);
+  return sourcesOf(mutantCalled(name));
+}
+
+export function mutantCalled(name: string, mutants: readonly Mutant[] = MUTANTS): Mutant {
+  const mutant = mutants.find((candidate) => candidate.name === name);
   if (mutant === undefined) throw new Error(`there is no mutant called ${name}`);
+  return mutant;
+}
+
+function sourcesOf(mutant: Mutant): ReadonlyMap<string, string> {
   const root = new URL('../../', import.meta.url);
   const patched = new Map<string, string>();
   for (const { file, find, replace } of mutant.patches) {

@@ -62,6 +62,8 @@ export interface ShardOptions {
   readonly reads?: 'lease' | 'log';
   /** `true` when absent; false for a plain Redis. */
   readonly clusterMode?: boolean;
+  /** The command table; that of engine version 7.2 with the test commands when absent. */
+  readonly commands?: CommandIndex;
   /** That of all connections, as if they had selected it. */
   readonly database?: number;
   /** Clients come by way of a porter (porter.ts). */
@@ -376,7 +378,7 @@ export class SimShard {
         reads: this.options.reads ?? 'lease',
         clusterMode: this.options.clusterMode ?? true,
         sessionLimits: SESSION_LIMITS,
-        parameters: () => new Map(),
+        parameters: (logged) => new Map(Object.entries(logged)),
         engine: engineOf('redis', '7.2'),
         raft: {
           id: place.id,
@@ -394,7 +396,7 @@ export class SimShard {
           votePort: NO_PULSE,
         },
         hashSeed: [world.random.uint32(), world.random.uint32()],
-        commands: COMMAND_INDEX,
+        commands: this.options.commands ?? COMMAND_INDEX,
         ownership: new Ownership(this.#slots),
         map,
         process: () => PROCESS,

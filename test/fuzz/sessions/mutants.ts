@@ -1,0 +1,50 @@
+/** Bugs that the session fuzzer must find. Each is planted as a change of the source text (test/sim/plant.ts). */
+import type { Mutant, Patch } from '../../sim/mutants.ts';
+
+const NO_KEY_GUARD: Patch = {
+  file: 'src/node/keyspace/admitted-keys.ts',
+  find: 'if (!this.restricted) return;',
+  replace: 'return;',
+};
+
+export const FUZZ_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'unit-slot-trusted',
+    patches: [
+      {
+        file: 'src/node/keyspace/store.ts',
+        find: 'const slot = this.ahead.slotOf(bytes, start, end);',
+        replace:
+          'const slot = this.admitted.restricted && this.admitted.slot >= 0 ? this.admitted.slot : this.ahead.slotOf(bytes, start, end);',
+      },
+      {
+        // only EXEC, so that the fuzzer has to find the combination with a script
+        file: 'src/node/session/admission.ts',
+        find: '    host.runner.run(session, entry, args);',
+        replace:
+          'host.keyspace.admitted.slot = entry.isExec ? slot : -1; host.runner.run(session, entry, args); host.keyspace.admitted.slot = -1;',
+      },
+    ],
+  },
+  {
+    name: 'first-store-checked',
+    patches: [
+      NO_KEY_GUARD,
+      {
+        file: 'src/node/commands/geo/search-arguments.ts',
+        find: 'startFrom: optionsAt, locate }',
+        replace: 'startFrom: optionsAt }',
+      },
+    ],
+  },
+  {
+    name: 'compile-in-paused-interpreter',
+    patches: [
+      {
+        file: 'src/node/session/script-cache.ts',
+        find: 'if (this.#engine?.paused === true) this.#drop();',
+        replace: '',
+      },
+    ],
+  },
+];

@@ -1,0 +1,204 @@
+/**
+ * Watches every command that a member runs, and every key that it reads or changes. The rules do not use key specs, so
+ * they also catch a spec that is wrong:
+ *
+ * - no invariant fires, even if the exception is caught;
+ * - a command does not throw, and writes exactly one well-formed reply;
+ * - a key is used in the table of its own slot, which the shard owns, and in the connection's database;
+ * - the user may access the key, and may write it if it changes;
+ * - only a writing command changes a key, and not while a slot migration holds writes back.
+ */
+import { latin1 } from '#base/bytes.ts';
+import { InvariantError } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { KEY_WRITE } from '#node/acl/selector.ts';
+import { CommandIndex } from '#node/commands/command-index.ts';
+import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
+import { admittedCommands } from '#node/commands/table.ts';
+import { ownNameStart, placeOf, tableOf } from '#node/keyspace/databases.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Store } from '#node/keyspace/store.ts';
+import { Runner } from '#node/session/runner.ts';
+import type { Member } from '#node/shard/member.ts';
+import { endOfReply } from './replies.ts';
+import { SLOW_CALL } from './scripts.ts';
+
+/** Commands whose key can be in another database. */
+const ACROSS_DATABASES = new Set(['copy', 'move']);
+
+/** Commands that write no reply, several, or pending pushes before theirs. */
+const OWN_FRAMING = /subscribe$|^(reply|monitor|exec|tracking|reset|hello)$/;
+
+/** The run that is being watched. */
+export interface Watcher {
+  memberOf(keyspace: Keyspace): Member;
+  violation(rule: string, command: readonly string[]): void;
+  /** A command has run; `reply` is the start of its reply, or all of it if it is a serialized value. */
+  ran(fullName: string, reply: string): void;
+  /** A script uses up its time slice. */
+  scriptTakesLong(): void;
+}
+
+interface Running {
+  readonly context: CommandContext;
+  readonly spec: CommandSpec;
+  readonly place: number;
+  /** The stored name of the key that it looked up last. */
+  key: Uint8Array | null;
+}
+
+let watcher: Watcher | null = null;
+let running: Running | null = null;
+
+export function watchWith(next: Watcher | null): void {
+  watcher = next;
+  running = null;
+}
+
+function violation(rule: string, context: CommandContext): void {
+  const { given } = context;
+  watcher?.violation(
+    rule,
+    Array.from({ length: given.count }, (_, i) => given.latin1(i)),
+  );
+}
+
+function watched<T>(context: CommandContext, spec: CommandSpec, run: () => T): T {
+  const outer = running;
+  const { awaitedBatch } = context.keyspace;
+  running = { context, spec, place: context.place, key: null };
+  context.keyspace.awaitedBatch = awaitedBatch;
+  try {
+    return run();
+  } catch (error) {
+    // the runner and scripts turn some exceptions into error replies
+    violation(`a command does not throw: ${(error as Error).stack}`, context);
+    throw error;
+  } finally {
+    running = outer;
+  }
+}
+
+function checkReply(
+  context: CommandContext,
+  spec: CommandSpec,
+  fullName: string,
+  from: number,
+): void {
+  const { bytes, length, overflowed } = context.reply;
+  const { scripts, session } = context as Runner;
+  if (overflowed || session.blocked || (scripts.paused && spec.keys.length > 0)) return;
+  if (!OWN_FRAMING.test(spec.name) && endOfReply(bytes, from, length) !== length) {
+    violation(
+      `a command writes one reply: ${latin1(bytes, from, Math.min(length, from + 200))}`,
+      context,
+    );
+  }
+  const isPayload = spec.name === 'dump' && length - from < 10_000;
+  watcher?.ran(fullName, latin1(bytes, from, isPayload ? length : Math.min(length, from + 1)));
+}
+
+function withChecks(spec: CommandSpec, prefix = ''): CommandSpec {
+  const fullName = prefix + spec.name;
+  const { run, subcommands } = spec;
+  const parts =
+    subcommands === undefined
+      ? spec
+      : { ...spec, subcommands: subcommands.map((one) => withChecks(one, `${fullName}|`)) };
+  if (run === undefined) return parts;
+  const checked = (context: CommandContext): void => {
+    const from = context.reply.length;
+    if (spec.name === SLOW_CALL && (context as Runner).scripts.running) watcher?.scriptTakesLong();
+    watched(context, spec, () => run(context));
+    checkReply(context, spec, fullName, from);
+  };
+  return { ...parts, run: checked };
+}
+
+/** Every command of the newest engine version, watched. */
+export const WATCHED_COMMANDS = new CommandIndex(
+  admittedCommands(false, '7.3').map((spec) => withChecks(spec)),
+);
+
+function mayAccess({ context }: Running, key: Uint8Array, access: number): boolean {
+  const start = ownNameStart(key, 0, key.length);
+  return context.session.user.selectors.some((one) =>
+    one.allowsKey(key, start, key.length, access),
+  );
+}
+
+function checkLookUp(now: Running, key: Uint8Array, usedTable: number): string | null {
+  const table = tableOf(key, 0, key.length);
+  if (usedTable !== table) return 'a key is in the table of its slot';
+  if (table < SLOT_COUNT && !watcher?.memberOf(now.context.keyspace).host.owns(table)) {
+    return 'the shard owns the slot of a key';
+  }
+  if (placeOf(key, 0, key.length) !== now.place && !ACROSS_DATABASES.has(now.spec.name)) {
+    return 'a key is in the database of its connection';
+  }
+  return mayAccess(now, key, 0) ? null : 'the user may access the key';
+}
+
+function checkChange(now: Running, key: Uint8Array): string | null {
+  const { flags } = now.spec;
+  // PFCOUNT caches its result in the value
+  if (flags.includes('may_replicate')) return null;
+  if (!flags.includes('write')) return 'only a writing command changes a key';
+  if (!mayAccess(now, key, KEY_WRITE)) return 'the user may write the key';
+  const { host } = watcher?.memberOf(now.context.keyspace) ?? {};
+  return host?.holdsWrites(tableOf(key, 0, key.length)) ? 'no key changes in a held slot' : null;
+}
+
+function report(now: Running, key: Uint8Array, rule: string | null): void {
+  if (rule !== null) violation(`${rule}: ${JSON.stringify(latin1(key))}`, now.context);
+}
+
+const original = <T extends object, K extends keyof T>(prototype: T, name: K): T[K] =>
+  prototype[name];
+const [locate, note, removeFor] = [
+  original(Store.prototype, 'locate'),
+  original(Store.prototype, 'note'),
+  original(Store.prototype, 'removeFor'),
+];
+const ask = original(Runner.prototype, 'ask');
+
+// scripts turn any exception into an error reply, so invariants are seen where they are created
+Object.setPrototypeOf(
+  InvariantError,
+  class extends Error {
+    constructor(message: string) {
+      super(message);
+      if (running !== null) violation(this.stack ?? message, running.context);
+    }
+  },
+);
+
+Store.prototype.locate = function (bytes, start, end) {
+  const record = locate.call(this, bytes, start, end);
+  // FLUSHALL, SWAPDB and the rollback of a script work on the whole keyspace
+  if (running?.spec.keys.length && running.spec.group !== 'scripting') {
+    running.key = bytes.slice(start, end);
+    report(running, running.key, checkLookUp(running, running.key, this.slot));
+  }
+  return record;
+};
+
+Store.prototype.note = function () {
+  if (this.recording && running?.key)
+    report(running, running.key, checkChange(running, running.key));
+  return note.call(this);
+};
+
+// expiry and eviction are not the command's own changes
+Store.prototype.removeFor = function (effect, event) {
+  const outer = running;
+  running = null;
+  removeFor.call(this, effect, event);
+  running = outer;
+};
+
+Runner.prototype.ask = function (session, command, entry) {
+  const tryAnswer = (context: CommandContext): boolean =>
+    watched(context, entry.spec, () => command.tryAnswer(context));
+  return ask.call(this, session, { awaits: command.awaits, giveUp: () => {}, tryAnswer }, entry);
+};

@@ -1,0 +1,42 @@
+/** A short run of the session fuzzer, and proof that it finds planted bugs. `npm run fuzz` runs it for longer. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { WATCHED_COMMANDS } from './oracle.ts';
+
+const SEED = process.env['SEED'] ?? String(Date.now() % 1_000_000_000);
+const TIMEOUT = { timeout: 300_000 };
+
+function fuzz(...args: string[]): { status: number | null; output: string } {
+  const main = join(import.meta.dirname, 'main.ts');
+  const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], {
+    encoding: 'utf8',
+    timeout: TIMEOUT.timeout,
+  });
+  return { status, output: stdout + stderr };
+}
+
+test(`random sessions break no rule (SEED=${SEED})`, TIMEOUT, () => {
+  const { status, output } = fuzz('--seed', SEED, '--commands', '60000');
+  expect(output).not.toContain('failed');
+  expect(status).toBe(0);
+});
+
+test('the fuzzer reaches every state, and every command with keys succeeds', TIMEOUT, () => {
+  const { output } = fuzz('--seed', '1', '--commands', '160000');
+  expect(output).toContain('never reached: none');
+  const never = /never succeeded: (.*)/.exec(output)?.[1].split(' ') ?? [];
+  const withKeys = never.filter((name) => WATCHED_COMMANDS.byName(name)?.hasKeys);
+  // its subcommand is documented as free text
+  expect(withKeys.filter((name) => name !== 'pfdebug')).toEqual([]);
+});
+
+test.each([
+  ['unit-slot-trusted', /table of its slot/],
+  ['first-store-checked', /in \["georadius/],
+  ['compile-in-paused-interpreter', /a script is paused/],
+])('the planted bug %s is found', TIMEOUT, (mutant, failure) => {
+  const { status, output } = fuzz('--seed', '1', '--mutant', mutant);
+  expect(output).toMatch(failure);
+  expect(status).toBe(1);
+});
