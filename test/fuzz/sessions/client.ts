@@ -4,7 +4,7 @@ import { utf8 } from '#base/bytes.ts';
 import type { SimConnection } from '../../sim/client.ts';
 import type { SimMember } from '../../sim/member.ts';
 import type { SimShard } from '../../sim/shard.ts';
-import type { Dice } from './dice.ts';
+import type { Dice } from '../dice.ts';
 import type { Generator } from './generator.ts';
 import { LIBRARY_NAMES, library, scriptCall } from './scripts.ts';
 import { USER_NAMES } from './users.ts';

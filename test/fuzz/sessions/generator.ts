@@ -4,7 +4,7 @@
  */
 import type { CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
-import type { Dice } from './dice.ts';
+import type { Dice } from '../dice.ts';
 import { EXTREMES, type Values } from './values.ts';
 
 /** Stands for the number of values in the next argument. */

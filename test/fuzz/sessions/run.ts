@@ -10,7 +10,7 @@ import { ask } from '../../sim/ask.ts';
 import { SimCluster } from '../../sim/cluster.ts';
 import type { SimShard } from '../../sim/shard.ts';
 import { FuzzClient, TAG_SLOTS, type Tools } from './client.ts';
-import { Dice } from './dice.ts';
+import { Dice } from '../dice.ts';
 import { Generator } from './generator.ts';
 import { WATCHED_COMMANDS, type Watcher, watchWith } from './oracle.ts';
 import { randomUsers } from './users.ts';

@@ -3,7 +3,7 @@
  * a script can call whatever the generator makes.
  */
 import { hash } from 'node:crypto';
-import type { Dice } from './dice.ts';
+import type { Dice } from '../dice.ts';
 
 /** A script calls this command to use up its time slice: the fuzzer advances the clock (oracle.ts). */
 export const SLOW_CALL = 'time';

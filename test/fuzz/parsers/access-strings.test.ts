@@ -1,0 +1,46 @@
+/** The parser of access strings under arbitrary text. */
+import { expect, test } from 'vitest';
+import { latin1, utf8 } from '#base/bytes.ts';
+import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
+import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { KEY_READ, KEY_WRITE, type Selector } from '#node/acl/selector.ts';
+import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+
+const RULES =
+  `on off ~* ~app:* %R~a* %W~[ab]? %RW~\\* %~x ~ allkeys resetkeys &* &news.* allchannels resetchannels \
++@all -@all +@read -@dangerous +get -set +client|list -client +select|0 -select|0 +get| allcommands nocommands \
+(~b* +get) ( ) () clearselectors >password nopass +constructor +@__proto__ ~é \u00a0 \t`.split(' ');
+const KEYS = ['', 'a', 'app:1', 'b1', '*', 'x'].map((key) => utf8(key));
+
+/** What the selectors allow of some keys and of every command. */
+function permissionsOf(selectors: readonly Selector[]): string[] {
+  return selectors.map((selector) => {
+    const keys = KEYS.flatMap((key) =>
+      [KEY_READ, KEY_WRITE].map((access) => selector.allowsKey(key, 0, key.length, access)),
+    );
+    const commands = Array.from(
+      { length: 350 },
+      (_, id) => selector.allCommands || selector.allowsId(id),
+    );
+    return [...keys, ...commands].map(Number).join('');
+  });
+}
+
+test(
+  `an access string is refused, or its normal form allows the same (SEED=${SEED})`,
+  OPTIONS,
+  () => {
+    let accepted = 0;
+    fuzz(5000, (dice) => {
+      const valid = dice.several(1, 5, () => dice.pick(RULES)).join(' ');
+      const text = dice.chance(0.5) ? valid : latin1(mutated(dice, utf8(valid)));
+      const rules = parseAccessString(text, REDIS_CATALOG);
+      if (isAccessError(rules)) return;
+      accepted++;
+      const again = parseAccessString(describeAccess(rules.selectors), REDIS_CATALOG);
+      const permissions = isAccessError(again) ? again.message : permissionsOf(again.selectors);
+      expect({ text, permissions }).toEqual({ text, permissions: permissionsOf(rules.selectors) });
+    });
+    expect(accepted).toBeGreaterThan(100);
+  },
+);

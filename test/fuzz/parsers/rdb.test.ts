@@ -1,0 +1,79 @@
+/** The RDB readers under damaged input with a correct checksum: RESTORE payloads and whole files. */
+import { expect, test } from 'vitest';
+import { RdbCorruptError } from '#backup/convert/rdb-corrupt-error.ts';
+import { RdbReader } from '#backup/convert/rdb-reader.ts';
+import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
+import { fromLatin1 } from '#base/bytes.ts';
+import { Engine } from '#node/commands/testing/engine.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { drawSamples, sealed } from '#node/rdb/testing/forms.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { fileOf } from '#node/snapshot/testing/file.ts';
+import { Dice } from '../dice.ts';
+import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+import { filledEngine } from './samples.ts';
+
+const CHECKSUM_BYTES = 8;
+/** Commands that walk and change a restored value. Those of other types answer WRONGTYPE. */
+const USES =
+  `HGETALL k,HSET k f1 v,HDEL k f2,LRANGE k 0 -1,LPOP k,SMEMBERS k,SPOP k,ZRANGE k 0 -1,ZPOPMAX k,\
+XINFO STREAM k FULL,XADD k * f v,XREADGROUP GROUP group other STREAMS k >,XAUTOCLAIM k group third 0 0,\
+XGROUP DELCONSUMER k group consumer,XTRIM k MAXLEN 2,XADD k * f v,XINFO GROUPS k,DUMP k`.split(',');
+
+function dump(engine: Engine, key: string): Uint8Array {
+  const reply = engine.call('DUMP', key);
+  return fromLatin1(reply.slice(reply.indexOf('\n') + 1, -2));
+}
+
+const source = filledEngine();
+const PAYLOADS = [
+  ...drawSamples(new Dice(SEED)).map(({ payload }) => payload),
+  ...['large-hash', 'large-list', 'large-zset', 'large-stream'].map((key) => dump(source, key)),
+  ...Array.from({ length: 10 }, () => dump(source, 'small-stream')),
+];
+
+test(`RESTORE refuses a payload, or its value replicates and loads (SEED=${SEED})`, OPTIONS, () => {
+  const engine = new Engine();
+  const { keyspace: replica } = new Driver('replica');
+  const { keyspace: loaded } = new Driver('replica');
+  let accepted = 0;
+  fuzz(3000, (dice) => {
+    const payload = sealed(mutated(dice, dice.pick(PAYLOADS).subarray(0, -CHECKSUM_BYTES)));
+    const reply = engine.call('RESTORE', 'k', '0', payload, 'REPLACE');
+    expect(reply).toMatch(/^\+OK|^-(ERR|OOM) /);
+    if (reply.startsWith('-')) return;
+    for (const line of USES) if (dice.chance(0.7)) engine.call(...line.split(' '));
+    const { keyspace } = engine;
+    replica.apply(keyspace.effects.bytes, 0, keyspace.effects.length);
+    keyspace.effects.clear();
+    keyspace.committed(keyspace.openBatch++);
+    expect(replica.digest()).toBe(keyspace.digest());
+    if (accepted++ % 4 !== 0) return;
+    loaded.clear();
+    new SnapshotReader(loaded).push(fileOf(keyspace));
+    expect(loaded.digest()).toBe(keyspace.digest());
+  });
+  expect(accepted).toBeGreaterThan(100);
+});
+
+test(`a damaged RDB file is refused as corrupt, or loads (SEED=${SEED})`, OPTIONS, () => {
+  const { keyspace } = new Driver('replica');
+  fuzz(1000, (dice) => {
+    const file = new RdbFile(dice.pick([6, 9, 11, 12])).op(254, 0).op(251, 20, 1).expiry(2_000_000);
+    for (let i = 0; i < 3; i++)
+      file.value(`key ${i}`, { type: 0, version: 11, payload: dice.pick(PAYLOADS) });
+    keyspace.clear();
+    const loader = keyspace.load();
+    const reader = new RdbReader({ open: () => loader, databases: 16, nowMs: 0 });
+    try {
+      reader.push(sealed(mutated(dice, file.end().subarray(0, -CHECKSUM_BYTES))));
+      reader.end();
+    } catch (error) {
+      if (error instanceof RdbCorruptError) return;
+      throw error;
+    }
+    const copy = new SnapshotReader(null);
+    copy.push(fileOf(keyspace));
+    expect(copy.end().digest).toBe(keyspace.digest());
+  });
+});
