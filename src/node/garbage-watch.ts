@@ -7,6 +7,7 @@
  *
  * The young generation is never collected away: under load it grows to 64 MiB. On a small member it is stopped earlier.
  */
+import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -18,10 +19,15 @@ const GROWTH_BYTES = 24 * MIB;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
 const SMALL_MEMBER_BYTES = 1024 * MIB;
 const SMALL_YOUNG_BYTES = 12 * MIB;
+/** The part of the resident size that is mapped program files, which the kernel can drop. It is about 50 MiB. */
+const RECLAIMABLE_BYTES = 40 * MIB;
 /** Reading the resident size takes a system call. */
 const CHECK_EVERY_MS = 5;
 
 export class GarbageWatch {
+  /** The cgroup's limit less the process' own memory, as of the last check; infinite without such a limit. */
+  freeBytes = Number.POSITIVE_INFINITY;
+  readonly #containerBytes = containerBytes() || Number.POSITIVE_INFINITY;
   readonly #thresholdBytes: number;
   /** The lowest resident size since the last collection. */
   #lowestBytes = 0;
@@ -42,6 +48,7 @@ export class GarbageWatch {
     if (nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
     this.#checkedAtMs = nowMs;
     const residentBytes = process.memoryUsage.rss();
+    this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
     if (this.#limitsYoungGeneration && residentBytes > this.#measuredAtBytes + MIB) {
       this.#measuredAtBytes = residentBytes;
       this.#limitYoungGeneration();
@@ -70,4 +77,10 @@ export function collectGarbage(): void {
     collect = runInNewContext('gc') as () => void;
   }
   collect();
+}
+
+/** The cgroup's memory limit; 0 if there is none. An unlimited cgroup reports a huge number. */
+export function containerBytes(): number {
+  const bytes = process.constrainedMemory();
+  return bytes < totalmem() ? bytes : 0;
 }

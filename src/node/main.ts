@@ -3,11 +3,11 @@
  * arguments; 1: something that the member must not go on after (a failed sync, a broken invariant).
  */
 import { readFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { type Logger, pino } from 'pino';
 import { printableLines } from '#base/printable.ts';
 import { parseArguments, renderHelp } from '#node/config/arguments.ts';
+import { containerBytes } from './garbage-watch.ts';
 import { Node } from './node.ts';
 
 /**
@@ -31,12 +31,6 @@ function fail(log: Logger, error: unknown, what: string): never {
 function readVersion(): string {
   const path = new URL('../../package.json', import.meta.url);
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version;
-}
-
-/** The cgroup's memory limit; 0 if there is none. An unlimited cgroup reports a huge number. */
-function containerBytes(): number {
-  const bytes = process.constrainedMemory();
-  return bytes < totalmem() ? bytes : 0;
 }
 
 function main(): void {

@@ -395,10 +395,11 @@ export class Node implements NodeFacts {
       clock,
       electionTimeoutMs: this.#options.electionTimeoutMs,
       member: () => this.member,
-      ticked: ({ raft }, nowMs) => {
+      ticked: ({ raft, host }, nowMs) => {
         this.#neighbours.tick(raft, nowMs);
         this.#sentinel?.tick();
         garbage.check(nowMs);
+        host.clientMemory.freeBytes = garbage.freeBytes;
       },
       // clients of slots that have come wait at the former owner until it knows
       slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),

@@ -134,6 +134,12 @@ export class Connection implements HeldConnection {
     this.#writer.write(bytes, start, end);
   }
 
+  give(bytes: Uint8Array<ArrayBuffer>): void {
+    if (this.#state !== 'open') return;
+    this.#stats.outputBytes += bytes.length;
+    this.#writer.writeOwned(bytes);
+  }
+
   get fd(): number {
     // of the socket below, where there is TLS; private to Node
     const { _handle: handle } = this.#socket as unknown as { readonly _handle?: { fd?: number } };

@@ -153,7 +153,7 @@ export class RawStream {
     if (socket.destroyed) return;
     const isFirst = this.pendingBytes === 0 && socket.writableLength === 0;
     const rest = isFirst ? start + this.#offer(bytes, start, end) : start;
-    if (rest < end) this.#queue(new Uint8Array(bytes.subarray(rest, end)));
+    if (rest < end) this.writeOwned(new Uint8Array(bytes.subarray(rest, end)));
   }
 
   /** How many of the bytes the kernel takes at once, from where they lie. */
@@ -166,7 +166,9 @@ export class RawStream {
     }
   }
 
-  #queue(copy: Uint8Array<ArrayBuffer>): void {
+  /** Sends an array that the caller does not use any more, and frees its buffer afterwards. */
+  writeOwned(copy: Uint8Array<ArrayBuffer>): void {
+    if (this.#socket.destroyed) return;
     const onTaken = (): void => {
       discardLarge(copy);
       if (this.pendingBytes === 0 && !this.#socket.destroyed) this.#onDrained();

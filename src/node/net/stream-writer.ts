@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import { discardLarge } from '#base/bytes.ts';
 
-const PIECE_BYTES = 128 * 1024;
+const PIECE_BYTES = 64 * 1024;
 /** Up to this size a string is the cheaper copy: it needs no memory outside the heap. */
 const STRING_BYTES = 16 * 1024;
 /** Heap memory of a write that waits in the stream, besides its bytes. */
@@ -53,11 +53,13 @@ export class StreamWriter {
     this.#setJoining(pendingBytes + length <= PIECE_BYTES);
     if (length <= STRING_BYTES) socket.write(latin1Slice.call(bytes, start, end), 'latin1');
     else if (length <= PIECE_BYTES) socket.write(Buffer.from(bytes.subarray(start, end)));
-    else this.#writeInPieces(new Uint8Array(bytes.subarray(start, end)));
+    else this.writeOwned(new Uint8Array(bytes.subarray(start, end)));
   }
 
-  #writeInPieces(copy: Uint8Array<ArrayBuffer>): void {
+  /** Sends an array that the caller does not use any more, and frees its buffer afterwards. */
+  writeOwned(copy: Uint8Array<ArrayBuffer>): void {
     const { length } = copy;
+    this.#setJoining(false);
     this.#copyBytes += length;
     let at = 0;
     for (; length - at > PIECE_BYTES; at += PIECE_BYTES) {

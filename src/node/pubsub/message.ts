@@ -17,6 +17,8 @@ const writer = new ReplyWriter();
  */
 const MOST_SHARED_BYTES = 256;
 const SHARED_BYTES = 1024;
+/** A larger message keeps the buffer that it was written into. */
+const UNCOPIED_BYTES = 1024 * 1024;
 let shared = new Uint8Array(SHARED_BYTES);
 let sharedEnd = 0;
 
@@ -51,6 +53,7 @@ function finished(channel: Uint8Array, payload: Uint8Array): Uint8Array {
   writer.bulk(channel);
   writer.bulk(payload);
   const { length } = writer;
+  if (length > UNCOPIED_BYTES) return writer.takeTail(0);
   const bytes = length > MOST_SHARED_BYTES ? writer.copy() : copyToShared(length);
   writer.clear();
   return bytes;

@@ -101,6 +101,16 @@ export class ReplyWriter {
     this.length -= count;
   }
 
+  /** Removes what was written from `from` on and returns it without a copy. The writer gets a new buffer. */
+  takeTail(from: number): Uint8Array<ArrayBuffer> {
+    const { bytes, length } = this;
+    this.bytes = new Uint8Array(Math.max(from, INITIAL_BYTES));
+    this.bytes.set(bytes.subarray(0, from));
+    this.#view = new DataView(this.bytes.buffer);
+    this.length = from;
+    return bytes.subarray(from, length);
+  }
+
   /** A copy of what was written from `start` to `end`. */
   copy(start = 0, end = this.length): Uint8Array {
     return this.bytes.slice(start, end);

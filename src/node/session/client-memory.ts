@@ -6,10 +6,10 @@
  * unsent replies and pushes). Subscriptions and tracked keys are shared and count like fixed costs. A connection whose
  * fixed cost does not fit is refused. As buffers fill up, the account reacts in steps:
  *
- * 1. Above half of their limit, each connection may leave only a little output unsent.
+ * 1. Above a quarter of their limit, each connection may leave only a little output unsent.
  * 2. Above the limit, no commands run, so that clients can read their replies.
  * 3. If that does not help within a grace period, the connections with the largest buffers are closed.
- * 4. Above the limit by more than one reply, they are closed at once.
+ * 4. If the buffers keep growing meanwhile, or exceed the limit by more than one reply, they are closed at once.
  *
  * Invariant: a connection stays in the account until its socket is closed, because the socket holds its unsent output.
  */
@@ -32,6 +32,18 @@ const STRICT_MS = 10_000;
 const EVICTION_TARGET = 0.9;
 /** The part of the budget that fixed costs always leave for buffers. */
 const BUFFER_SHARE = 1 / 4;
+/** The part that buffers may take: two of the largest values. */
+const MOST_BUFFER_SHARE = 4 / 5;
+/** Buffers may take this much however little memory is free. */
+const LEAST_BUFFER_BYTES = 8 * KIB * KIB;
+/** With less free memory than this, only a few connections are accepted. */
+const CONNECTION_RESERVE_BYTES = 64 * KIB * KIB;
+/** Copies of a request that exist while it is executed and logged. */
+const REQUEST_COPIES = 4;
+/** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
+const REPLY_COPIES = 3;
+/** How far input may grow the buffers beyond their limit while no commands run, as a part of that limit. */
+const INPUT_MARGIN = 1 / 8;
 /** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
 const BORROWED_SHARE = 3 / 4;
 const BORROWED_BUFFER_SHARE = 1 / 4;
@@ -110,7 +122,9 @@ export class MemoryShare {
 export class ClientMemory {
   /** Connections that were closed to free memory. */
   evictedCount = 0;
-  /** Buffers take more than half of their limit. */
+  /** The cgroup's limit less the process' memory, as the shell last measured it. Fragmentation makes it shrink. */
+  freeBytes = Number.POSITIVE_INFINITY;
+  /** Buffers take more than a quarter of their limit. */
   isTight = false;
   /** Buffers take more than their limit. */
   isOver = false;
@@ -124,8 +138,10 @@ export class ClientMemory {
   #evictedBytes = 0;
   // As of the last refresh.
   #bufferLimitBytes = Number.POSITIVE_INFINITY;
-  #ceilingBytes = Number.POSITIVE_INFINITY;
+  #replyBytes = 0;
   #borrowedBytes = 0;
+  /** The size of the buffers when they last exceeded their limit. */
+  #overAtBytes = 0;
   /** Monotonic times. */
   #overSinceMs = Number.POSITIVE_INFINITY;
   #strictUntilMs = Number.NEGATIVE_INFINITY;
@@ -160,9 +176,16 @@ export class ClientMemory {
     return this.waiting.size > 0 && !this.isOver;
   }
 
+  /** The size of the largest reply that fits in the free memory now. */
+  get affordableReplyBytes(): number {
+    return Math.max(LEAST_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
+  }
+
   /** Do more connections with these fixed costs fit? */
   hasRoomFor(bytes: number): boolean {
     const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
+    const isOneOfMany = this.#fixedBytes + bytes > LEAST_BUFFER_BYTES;
+    if (isOneOfMany && this.freeBytes - bytes < CONNECTION_RESERVE_BYTES) return false;
     const room = clientBytes * (1 - BUFFER_SHARE) + unusedBytes * BORROWED_SHARE;
     return this.#fixedBytes + sharedBytes + bytes <= room;
   }
@@ -179,9 +202,10 @@ export class ClientMemory {
     const leftBytes = clientBytes + unusedBytes * BORROWED_SHARE - fixedBytes;
     this.#bufferLimitBytes = Math.max(
       clientBytes * BUFFER_SHARE,
-      Math.min(leftBytes, clientBytes + unusedBytes * BORROWED_BUFFER_SHARE),
+      Math.min(leftBytes, clientBytes * MOST_BUFFER_SHARE + unusedBytes * BORROWED_BUFFER_SHARE),
     );
-    this.#ceilingBytes = this.#bufferLimitBytes + replyBytes;
+    this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
+    this.#replyBytes = replyBytes;
     this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * (1 - BUFFER_SHARE));
     this.#evaluate();
   }
@@ -189,6 +213,7 @@ export class ClientMemory {
   /** Closes connections if the buffers have been above their limit for too long. Call it between commands. */
   enforce(nowMs: number): void {
     if (!this.isOver) return;
+    this.refresh();
     // a socket does not report every write that it completes
     for (const share of this.#counted.slice()) share.measure();
     if (!this.isOver) return;
@@ -230,6 +255,28 @@ export class ClientMemory {
     this.count(share, 0);
   }
 
+  /** Above this, connections are closed at once. */
+  get #ceilingBytes(): number {
+    const limitBytes = this.#bufferLimitBytes;
+    const reachedBytes = Math.max(limitBytes, this.#overAtBytes);
+    return Math.min(reachedBytes + limitBytes * INPUT_MARGIN, limitBytes + this.#replyBytes);
+  }
+
+  /** What buffers may take according to {@link freeBytes}. */
+  #affordableBytes(replyBytes: number): number {
+    const { freeBytes } = this;
+    if (freeBytes === Number.POSITIVE_INFINITY) return freeBytes;
+    // the next command may need twice the largest reply
+    const withReserve = this.#bufferBytes + freeBytes - 2 * replyBytes;
+    // a single large request or reply may use that reserve
+    const largest = this.#counted.reduce(
+      (most, { countedBytes }) => Math.max(most, countedBytes),
+      0,
+    );
+    const forLargest = Math.min(largest, Math.max(0, freeBytes + largest) / REQUEST_COPIES);
+    return Math.max(withReserve, LEAST_BUFFER_BYTES + forLargest);
+  }
+
   #unlist(share: MemoryShare): void {
     if (share.position < 0) return;
     const counted = this.#counted;
@@ -241,7 +288,8 @@ export class ClientMemory {
   }
 
   #evaluate(): void {
-    this.isTight = this.#bufferBytes * 2 > this.#bufferLimitBytes;
+    this.isTight = this.#bufferBytes * 4 > this.#bufferLimitBytes;
+    if (!this.isOver) this.#overAtBytes = this.#bufferBytes;
     this.isOver = this.#bufferBytes > this.#bufferLimitBytes;
     if (!this.isOver) this.#overSinceMs = Number.POSITIVE_INFINITY;
   }

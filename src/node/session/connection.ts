@@ -12,6 +12,8 @@ export interface ClientConnection {
   readonly listener: string;
   /** Sends bytes[start, end), which the caller may change afterwards. At most one call a turn, for speed. */
   send(bytes: Uint8Array, start: number, end: number): void;
+  /** As {@link send}, but takes over the array's whole buffer instead of copying it. Absent if it cannot. */
+  give?(bytes: Uint8Array<ArrayBuffer>): void;
   /** Bytes sent here and not yet taken by the kernel. */
   readonly bufferedBytes: number;
   /** The memory that those bytes take; absent if it is the same. */

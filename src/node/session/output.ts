@@ -18,6 +18,8 @@ import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, WithheldRanges } from './withheld.ts';
 
 /** With more than this in the shared buffer, a connection uses its own, so that it can write the largest reply. */
 const CROWDED_BYTES = 1024 * 1024;
+/** Output larger than this is given to the connection instead of being copied. */
+const GIVEN_BYTES = 8 * 1024 * 1024;
 
 export class Output {
   /** Where the replies of now are written: the shared buffer or the own one. */
@@ -166,7 +168,9 @@ export class Output {
     const from = this.#from;
     if (from < this.#end) {
       const upTo = index >= WAITS_FOR_LEASE ? this.#end : this.#onceEnd;
-      if (upTo > from) connection.send(this.#shared.bytes, from, upTo);
+      if (upTo > from && !giveTail(this.#shared, from, upTo, connection)) {
+        connection.send(this.#shared.bytes, from, upTo);
+      }
       if (upTo < this.#end) {
         this.#moveToOwn(upTo);
       } else {
@@ -183,8 +187,10 @@ export class Output {
       if (own.length === 0) own.clear();
       return 0;
     }
-    connection.send(own.bytes, 0, end);
-    own.discardFront(end);
+    if (!giveTail(own, 0, end, connection)) {
+      connection.send(own.bytes, 0, end);
+      own.discardFront(end);
+    }
     this.#withheld.shift(end);
     return end;
   }
@@ -252,7 +258,8 @@ export class Output {
     const shared = this.#shared;
     const own = (this.#own ??= new ReplyWriter());
     own.protocol = this.#protocol;
-    own.mostBytes = shared.mostBytes;
+    // the limit may have been lowered since the shared buffer was written
+    own.mostBytes = Math.max(shared.mostBytes, shared.length);
     own.raw(shared.bytes, start, this.#end);
     if (this.#onceEnd > start) this.#withheld.add(this.#onceEnd - start, LEAVES_AT_ONCE);
     if (this.#end > this.#onceEnd) this.#withheld.add(this.#end - start, WAITS_FOR_LEASE);
@@ -260,4 +267,17 @@ export class Output {
     this.#onceEnd = this.#end;
     this.writer = own;
   }
+}
+
+/** Gives bytes[from, end) to the connection if they are large and end the buffer; returns false otherwise. */
+function giveTail(
+  writer: ReplyWriter,
+  from: number,
+  end: number,
+  connection: ClientConnection,
+): boolean {
+  if (end - from <= GIVEN_BYTES || end !== writer.length || connection.give === undefined)
+    return false;
+  connection.give(writer.takeTail(from));
+  return true;
 }

@@ -297,7 +297,7 @@ export class Session extends ClientState implements SessionPort, MemoryUser {
     const { output } = this;
     const { writer } = output;
     writer.overflowed = false;
-    writer.replaceWithError(from, MEMORY_ERRORS.reply(this.host.limits.replyBytes));
+    writer.replaceWithError(from, MEMORY_ERRORS.reply(writer.mostBytes));
     if (hasWritten || writer.overflowed || output.ordersPushes) {
       writer.truncate(from);
       writer.overflowed = false;

@@ -6,6 +6,10 @@ import { evictionRules } from './eviction.ts';
 import type { MemberLimits } from './options.ts';
 import type { ServingHost } from './serving.ts';
 
+const MIB = 1024 * 1024;
+/** Copies of a published message that exist while it is sent to the other members of a shard. */
+const RELAY_COPIES = 8;
+
 export function followSettings(
   host: ServingHost,
   clientWatch: ClientWatch,
@@ -32,6 +36,19 @@ export function followSettings(
   };
   clientWatch.limit = settings.replyLimit;
   clientWatch.timeoutMs = settings.number('timeout') * 1000;
+}
+
+/** Adapts the limits to the data that the member holds and to its free memory. Call it at each tick. */
+export function followMemory(host: ServingHost): void {
+  const { budget, clientMemory, relays, replies } = host;
+  clientMemory.refresh();
+  replies.mostBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
+  const replyBytes = replies.mostBytes;
+  if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
+  relays.mostBytes = Math.min(
+    budget.valueBytes / 2,
+    Math.max(MIB, clientMemory.freeBytes / RELAY_COPIES),
+  );
 }
 
 export function clientMemoryLimitsOf(host: ServingHost): ClientMemoryLimits {

@@ -13,6 +13,8 @@ import type { Peers } from './ports.ts';
 
 const TO_ALL = 1;
 const TO_SHARD = 2;
+/** The scope and the length of the channel. */
+const HEADER_BYTES = 5;
 
 /** The limit of messages that wait for a commit, on a member that can afford it. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
@@ -20,16 +22,13 @@ const MOST_WAITING_BYTES = 64 * 1024 * 1024;
 export class Relays {
   /** Messages that were not sent for want of room here. */
   dropped = 0;
+  /** The memory that waiting messages may take on this member. */
+  mostBytes = MOST_WAITING_BYTES;
   readonly #pushes: Pushes;
   readonly #peers: Peers;
   readonly #waiting = new PushQueue();
-  readonly #writer = new ByteWriter();
 
-  readonly #mostBytes: number;
-
-  /** @param affordableBytes the memory that waiting messages may take. */
-  constructor(pushes: Pushes, peers: Peers, affordableBytes = MOST_WAITING_BYTES) {
-    this.#mostBytes = Math.min(MOST_WAITING_BYTES, affordableBytes);
+  constructor(pushes: Pushes, peers: Peers) {
     this.#pushes = pushes;
     this.#peers = peers;
   }
@@ -38,17 +37,15 @@ export class Relays {
   relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
     if (!this.#peers.relaysToSomebody) return;
     const bytes = channel.length + payload.length;
-    if (this.#waiting.ownBytes + bytes > this.#mostBytes) {
+    if (this.#waiting.ownBytes + bytes > Math.min(MOST_WAITING_BYTES, this.mostBytes)) {
       this.dropped++;
       return;
     }
-    const writer = this.#writer;
-    writer.clear();
+    const writer = new ByteWriter(HEADER_BYTES + bytes);
     writer.uint8(ofShard ? TO_SHARD : TO_ALL);
     writer.block(channel);
     writer.raw(payload);
-    this.#waiting.add(this.#pushes.ofUnit(writer.copy()));
-    writer.clear();
+    this.#waiting.add(this.#pushes.ofUnit(writer.bytes));
   }
 
   get waiting(): boolean {

@@ -39,7 +39,7 @@ import { commandLimitsOf, memberBudget, settingsOf } from './configure.ts';
 import { Figures } from './figures.ts';
 import { LossBound } from './loss-bound.ts';
 import { Forwards } from './forwards.ts';
-import { clientMemoryLimitsOf, followSettings } from './host-settings.ts';
+import { clientMemoryLimitsOf, followMemory, followSettings } from './host-settings.ts';
 import type { Member } from './member.ts';
 import { MoveWaiters } from './move-waiters.ts';
 import { NodeView } from './node-view.ts';
@@ -167,7 +167,7 @@ export class ServingHost implements SessionHost, Clients {
     this.readers = new Readers(member.raft, ports.peers, this.sessions);
     this.forwarded = new Forwards(member, this, ports, options.limits.leaderlessParkMs);
     this.node = new NodeView(member, this, options);
-    this.relays = new Relays(this.pushes, ports.peers, this.budget.writeBytes);
+    this.relays = new Relays(this.pushes, ports.peers);
     this.publisher = new Publisher(
       this.pushes,
       (channel, payload, ofShard) => this.relays.relay(channel, payload, ofShard),
@@ -214,7 +214,7 @@ export class ServingHost implements SessionHost, Clients {
   /** Looks, once a tick, at what is judged and shown by more than the present. */
   measure(nowMs: number): void {
     this.runner.scripts.ticked();
-    this.clientMemory.refresh();
+    followMemory(this);
     this.pushes.tick(nowMs);
     this.forwarded.tick(nowMs);
     this.#measureDisks();

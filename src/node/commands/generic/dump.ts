@@ -29,7 +29,8 @@ function run({ args, keyspace, reply, session }: CommandContext): void {
   }
   payload.uint8(FORMS[type]);
   // no argument is longer, so no RESTORE could take more
-  const writer = new ValueWriter(payload, session.limits.bulkBytes, type === 'stream');
+  const { bulkBytes, replyBytes } = session.limits;
+  const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), type === 'stream');
   keyspace.giveFound(writer);
   writer.end();
   if (writer.overflowed) {

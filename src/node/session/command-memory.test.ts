@@ -1,0 +1,84 @@
+/** Commands that can make far more than they were sent are refused before they change anything. */
+import { expect, test } from 'vitest';
+import { fromLatin1 } from '#base/bytes.ts';
+import { type TestClient, TestHost } from './testing/host.ts';
+
+const KIB = 1024;
+const ELEMENT = 'e'.repeat(KIB);
+const LONG_KEY = 'k'.repeat(20 * KIB);
+
+/** Collections of 300 KiB on a member whose limits are lower than that. */
+function start(): { host: TestHost; client: TestClient } {
+  const host = new TestHost();
+  host.clusterMode = false;
+  const client = host.connect();
+  for (let i = 0; i < 300; i++) {
+    client.send('SADD', 'set', `${i}${ELEMENT}`);
+    client.send('ZADD', 'zset', i, `${i}${ELEMENT}`);
+    client.send('RPUSH', 'list', ELEMENT);
+    client.send('XADD', 'stream', '*', 'f', ELEMENT);
+    if (i < 20) client.send('SADD', 'small', i);
+  }
+  client.send('XGROUP', 'CREATE', 'stream', 'group', 0);
+  client.send('SET', 'string', ELEMENT.repeat(100));
+  const limits = { bulkBytes: 128 * KIB, replyBytes: 200 * KIB, writeBytes: 160 * KIB };
+  host.limits = { ...host.limits, ...limits, overshootBytes: 128 * KIB };
+  host.replies.clear();
+  host.replies.mostBytes = limits.replyBytes;
+  host.node.settings.set('maxmemory', String(host.keyspace.memoryBytes));
+  return { host, client };
+}
+
+test.each([
+  ['SETBIT string 4294967295 1', '-ERR string exceeds'],
+  ['SETRANGE new 200000 x', '-ERR string exceeds'],
+  ['BITFIELD new SET u8 2000000 1', '-ERR string exceeds'],
+  ['APPEND string <element*50>', '-ERR string exceeds'],
+  ['COPY list new', '-OOM'],
+  ['SUNIONSTORE small set', '-ERR result exceeds'],
+  ['ZUNIONSTORE small 1 zset', '-ERR result exceeds'],
+  ['SUNIONSTORE <long> small', '-ERR write exceeds'],
+  ['ZRANGESTORE <long> zset 0 20', '-ERR write exceeds'],
+  ['SORT small STORE <long>', '-ERR write exceeds'],
+  ['SPOP set 299', '-ERR write exceeds'],
+  ['SPOP set 300', '-ERR reply exceeds'],
+  ['ZPOPMAX zset 299', '-ERR write exceeds'],
+  ['ZMPOP 1 zset MIN COUNT 299', '-ERR write exceeds'],
+  ['ZREMRANGEBYRANK zset 1 -1', '-ERR write exceeds'],
+  ['LMPOP 1 list LEFT COUNT 299', '-ERR reply exceeds'],
+  ['MGET string string string', '-ERR reply exceeds'],
+  ['ZRANDMEMBER zset -100000', '-ERR reply exceeds'],
+  ['XRANGE stream - +', '-ERR reply exceeds'],
+  ['DUMP list', '-ERR result exceeds'],
+])('%s is refused with %s', (line, error) => {
+  const { host, client } = start();
+  const digest = host.keyspace.digest();
+  const words = line.replace('<long>', LONG_KEY).replace('<element*50>', ELEMENT.repeat(50));
+  expect(client.send(...words.split(' ')).slice(0, error.length)).toBe(error);
+  expect(host.keyspace.digest()).toBe(digest);
+  expect(client.send('PING')).toBe('+PONG\r\n');
+});
+
+test('RESTORE stops when the effects of its elements exceed the limit', () => {
+  const { client } = start();
+  const dumped = client.send('DUMP', 'small');
+  const payload = fromLatin1(dumped.slice(dumped.indexOf('\n') + 1, -2));
+  expect(client.send('RESTORE', LONG_KEY, 0, payload)).toMatch(/^-ERR write exceeds/);
+  expect(client.send('RESTORE', 'short', 0, payload)).toBe('+OK\r\n');
+});
+
+test('the commands of a transaction cannot together exceed maxmemory by more than the overshoot', () => {
+  const { host, client } = start();
+  client.send('MULTI');
+  for (let i = 0; i < 10; i++) client.send('SETRANGE', `new${i}`, 100 * KIB, 'x');
+  expect(client.send('EXEC').match(/^-OOM/gm)).toHaveLength(9);
+  expect(host.keyspace.memoryBytes).toBeLessThan(host.node.settings.maxmemoryBytes + 128 * KIB);
+});
+
+test('a transaction that has written and whose reply is too large ends its connection', () => {
+  const { host, client } = start();
+  for (const words of [['MULTI'], ['DEL', 'small'], ['LRANGE', 'list', 0, -1]])
+    client.send(...words);
+  expect([client.send('EXEC'), client.connection.state]).toEqual(['', 'destroyed']);
+  expect(host.connect().send('EXISTS', 'small')).toBe(':0\r\n');
+});
