@@ -41,7 +41,7 @@ export interface MemoryBudget {
   readonly writeBytes: number;
   /** How far one command, transaction or script may exceed `maxmemory`. */
   readonly overshootBytes: number;
-  /** All client connections together, when the keyspace is full. */
+  /** The base of the limits on all client connections together (`session/client-memory.ts`). */
   readonly clientBytes: number;
   /** The table of keys that client-side caches have read. It counts toward {@link clientBytes}. */
   readonly trackingBytes: number;

@@ -122,10 +122,6 @@ class Passage implements Way {
     });
   }
 
-  get bufferedBytes(): number {
-    return this.#far.bufferedBytes;
-  }
-
   take(first: Uint8Array): void {
     invariant(this.#state === 'opened', 'a way is taken once it is open');
     this.#state = 'passing';

@@ -91,8 +91,8 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
     clientMemory.refresh();
   };
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([125, 0]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 0]);
   host.clientLimits.unusedBytes = 800 * KIB;
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([225, 600 * KIB]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([333, 598 * KIB]);
 });

@@ -17,9 +17,9 @@ import type { ClientConnection } from './connection.ts';
 
 const KIB = 1024;
 
-/** Measured fixed costs of a connection, in bytes. A proxied connection has this cost at both members. */
+/** Fixed costs of a connection, in bytes. Proxying adds a TLS connection between the two members. */
 const PLAIN_CONNECTION_BYTES = 6 * KIB;
-const TLS_CONNECTION_BYTES = 48 * KIB;
+const TLS_CONNECTION_BYTES = 112 * KIB;
 export const PROXIED_CONNECTION_BYTES = 128 * KIB;
 
 /** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
@@ -30,14 +30,16 @@ const GRACE_MS = 500;
 const STRICT_MS = 10_000;
 /** Eviction frees a little more than necessary. */
 const EVICTION_TARGET = 0.9;
-/** The part of the budget that fixed costs always leave for buffers. */
+/** Fixed costs may take this multiple of the budget: they are idle memory, which no command copies. */
+const FIXED_SHARE = 1.4;
+/** The part of the budget that buffers may always take. */
 const BUFFER_SHARE = 1 / 4;
 /** The part that buffers may take: two of the largest values. */
 const MOST_BUFFER_SHARE = 4 / 5;
 /** Buffers may take this much however little memory is free. */
 const LEAST_BUFFER_BYTES = 8 * KIB * KIB;
 /** With less free memory than this, only a few connections are accepted. */
-const CONNECTION_RESERVE_BYTES = 64 * KIB * KIB;
+const CONNECTION_RESERVE_BYTES = 16 * KIB * KIB;
 /** Copies of a request that exist while it is executed and logged. */
 const REQUEST_COPIES = 4;
 /** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
@@ -66,7 +68,7 @@ export interface MemoryUser {
 
 /** What the account depends on, in bytes. */
 export interface ClientMemoryLimits {
-  /** For all clients when the keyspace is full; infinite for no limit. */
+  /** The budget that the shares in this file refer to; infinite for no limit. */
   readonly clientBytes: number;
   /** The largest reply. */
   readonly replyBytes: number;
@@ -158,7 +160,7 @@ export class ClientMemory {
   get limitBytes(): number {
     const { clientBytes, unusedBytes } = this.#limits();
     if (clientBytes === Number.POSITIVE_INFINITY) return 0;
-    return Math.floor(clientBytes + unusedBytes * BORROWED_SHARE);
+    return Math.floor(clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes * BORROWED_SHARE);
   }
 
   /** The part of `maxmemory` that fixed costs occupy. Keys cannot use it until connections close. */
@@ -186,7 +188,7 @@ export class ClientMemory {
     const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
     const isOneOfMany = this.#fixedBytes + bytes > LEAST_BUFFER_BYTES;
     if (isOneOfMany && this.freeBytes - bytes < CONNECTION_RESERVE_BYTES) return false;
-    const room = clientBytes * (1 - BUFFER_SHARE) + unusedBytes * BORROWED_SHARE;
+    const room = clientBytes * FIXED_SHARE + unusedBytes * BORROWED_SHARE;
     return this.#fixedBytes + sharedBytes + bytes <= room;
   }
 
@@ -199,14 +201,15 @@ export class ClientMemory {
   refresh(): void {
     const { clientBytes, replyBytes, unusedBytes, sharedBytes } = this.#limits();
     const fixedBytes = this.#fixedBytes + sharedBytes;
-    const leftBytes = clientBytes + unusedBytes * BORROWED_SHARE - fixedBytes;
+    const leftBytes =
+      clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes * BORROWED_SHARE - fixedBytes;
     this.#bufferLimitBytes = Math.max(
       clientBytes * BUFFER_SHARE,
       Math.min(leftBytes, clientBytes * MOST_BUFFER_SHARE + unusedBytes * BORROWED_BUFFER_SHARE),
     );
     this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
     this.#replyBytes = replyBytes;
-    this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * (1 - BUFFER_SHARE));
+    this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * FIXED_SHARE);
     this.#evaluate();
   }
 

@@ -6,7 +6,11 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { type MemoryShare, PROXIED_CONNECTION_BYTES } from '#node/session/client-memory.ts';
+import {
+  connectionBytes,
+  type MemoryShare,
+  PROXIED_CONNECTION_BYTES,
+} from '#node/session/client-memory.ts';
 import { unsentMemory } from '#node/session/connection.ts';
 import type { Refusal } from '#node/session/host.ts';
 import { continueAs, profileOf } from '#node/session/profile.ts';
@@ -213,7 +217,7 @@ export class Forwards implements ForwardedClients {
         evict: () => way.close(),
         resume: () => undefined,
       },
-      PROXIED_CONNECTION_BYTES,
+      PROXIED_CONNECTION_BYTES + connectionBytes(connection),
     );
     this.#shares.add(share);
     return share;

@@ -1,0 +1,67 @@
+/** A memory cgroup (v1 or v2) for each member of a local cluster, like the one that the kubelet gives a pod. */
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const ROOT = '/sys/fs/cgroup';
+
+export class MemoryCgroups {
+  readonly #directory: string;
+  readonly #isV2: boolean;
+  readonly #members: string[] = [];
+
+  /** Throws if this process cannot create a memory cgroup. */
+  constructor() {
+    this.#isV2 = existsSync(join(ROOT, 'cgroup.controllers'));
+    const own = /^\d+:memory:(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? '';
+    // in v2 a cgroup that has processes, as ours does, cannot give a controller to its children
+    const parent = this.#isV2
+      ? ROOT
+      : [join(ROOT, 'memory', own), join(ROOT, 'memory')].find(existsSync);
+    if (parent === undefined) throw new Error('there is no memory controller');
+    this.#directory = join(parent, `holdfast-test-${process.pid}`);
+    mkdirSync(this.#directory);
+    try {
+      if (this.#isV2) writeFileSync(join(this.#directory, 'cgroup.subtree_control'), '+memory');
+    } catch (error) {
+      rmdirSync(this.#directory);
+      throw error;
+    }
+  }
+
+  /** Creates the cgroup of a member. Swap is switched off, as it is in a pod. */
+  add(member: string, limitBytes: number): void {
+    const directory = join(this.#directory, member);
+    mkdirSync(directory);
+    this.#members.push(directory);
+    const [limit, swap] = this.#isV2 ? ['max', 'swap.max'] : ['limit_in_bytes', 'swappiness'];
+    writeFileSync(join(directory, `memory.${limit}`), String(limitBytes));
+    const swapFile = join(directory, `memory.${swap}`);
+    if (existsSync(swapFile)) writeFileSync(swapFile, '0');
+  }
+
+  /** A value for NODE_OPTIONS that makes each member join its cgroup before it loads any code. */
+  get nodeOptions(): string {
+    const code = `import { writeFileSync } from 'node:fs';
+      const at = process.argv.indexOf('--member');
+      const procs = ${JSON.stringify(this.#directory)} + '/' + process.argv[at + 1] + '/cgroup.procs';
+      if (at > 0) writeFileSync(procs, String(process.pid));`;
+    return `--import=data:text/javascript,${encodeURIComponent(code)}`;
+  }
+
+  /** The member's highest resident memory since the last call, in bytes, without the program files that it maps. */
+  takePeakBytes(member: string): number {
+    const pid = readFileSync(join(this.#directory, member, 'cgroup.procs'), 'utf8').trim();
+    if (pid === '') throw new Error(`${member} is not running`);
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    writeFileSync(`/proc/${pid}/clear_refs`, '5');
+    const [peak, files] = [/^VmHWM:\s+(\d+)/m, /^RssFile:\s+(\d+)/m].map((line) =>
+      Number(line.exec(status)?.[1]),
+    );
+    return 1024 * (peak - files);
+  }
+
+  /** The members must have ended. */
+  remove(): void {
+    for (const directory of [...this.#members, this.#directory]) rmdirSync(directory);
+  }
+}

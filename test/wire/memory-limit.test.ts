@@ -1,0 +1,345 @@
+/**
+ * A default shard under real memory limits: 512 MiB for each data member and 128 MiB for the log member, with the
+ * keyspace almost full. Each case runs with an input that would exceed the limit, and with ten times that input. The
+ * kernel kills a member that exceeds its limit, so the tests check that none restarts.
+ *
+ * It prints the peak memory of each case. MEMORY_TLS=no and MEMORY_IO_THREADS=n select other transports.
+ * MEMORY_FULL=1 tracks 280,000 and 2,800,000 names, which takes several minutes.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { LocalCluster } from '#operator/local/cluster.ts';
+import { defineClusters } from '#operator/local/definition.ts';
+import { parseManifests } from '#operator/local/manifest.ts';
+import { APP } from './cluster.ts';
+import { MemoryCgroups } from './memory-cgroups.ts';
+import { encode, encodeAll, RawClient, type Word } from './raw-client.ts';
+
+const MIB = 1024 * 1024;
+const IS_FULL_RUN = process.env['MEMORY_FULL'] !== undefined;
+const MANIFEST = `
+apiVersion: holdfast.dev/v1alpha1
+kind: MemoryCluster
+metadata: {name: small}
+spec:
+  numReplicasPerShard: 1
+  clusterMode: false
+  aclName: users
+  tlsEnabled: ${process.env['MEMORY_TLS'] !== 'no'}
+  transactionLog: {resources: {limits: {memory: 128Mi}}}
+---
+apiVersion: holdfast.dev/v1alpha1
+kind: ACL
+metadata: {name: users}
+spec: {userNames: [app]}
+---
+apiVersion: holdfast.dev/v1alpha1
+kind: User
+metadata: {name: app}
+spec:
+  accessString: "on ~* &* +@all"
+  authenticationMode: {type: password, passwords: [{name: secret, key: password}]}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: secret}
+stringData: {password: ${APP.password}}
+`;
+
+function tryCgroups(): MemoryCgroups | null {
+  try {
+    return new MemoryCgroups();
+  } catch (error) {
+    console.warn(`skipped: cannot create a memory cgroup (${(error as Error).message})`);
+    return null;
+  }
+}
+
+const cgroups = tryCgroups();
+const clients: RawClient[] = [];
+const figures: string[] = [];
+let directory = '';
+let cluster: LocalCluster;
+let tls: SecureContext | null = null;
+
+function newCluster(): LocalCluster {
+  const [definition] = defineClusters(parseManifests('test', MANIFEST));
+  // on a busy machine the default timeouts would cause elections, which close connections
+  const nodeOptions = {
+    electionTimeoutMs: 1500,
+    diskStallMs: 30_000,
+    maxStallMs: 30_000,
+    peerSilenceMs: 40_000,
+    ioThreads: Number(process.env['MEMORY_IO_THREADS'] ?? 0),
+  };
+  return new LocalCluster({ definition, directory, basePort: 0, nodeOptions });
+}
+
+async function portsOf(role: 'primary' | 'replica'): Promise<{ client: number; sentinel: number }> {
+  const primary = await cluster.primaryOf('0001');
+  const found = cluster
+    .members()
+    .find(({ kind, name }) => kind === 'data' && (name === primary) === (role === 'primary'));
+  if (found === undefined) throw new Error(`there is no ${role}`);
+  return found.ports;
+}
+
+async function open(port: number): Promise<RawClient> {
+  const client = await RawClient.open(port, tls);
+  clients.push(client);
+  return client;
+}
+
+async function logIn(port?: number): Promise<RawClient> {
+  const client = await open(port ?? (await portsOf('primary')).client);
+  expect(await client.call('AUTH', APP.username, APP.password)).toBe('+OK');
+  return client;
+}
+
+/** Opens the connections first, then sends the request on each and reads nothing. */
+async function sendWithoutReading(
+  count: number,
+  connect: () => Promise<RawClient>,
+  request: Buffer,
+): Promise<void> {
+  const silent: RawClient[] = [];
+  for (let i = 0; i < count; i++) silent.push(await connect());
+  const parts = times(Math.ceil(request.length / MIB), (at) =>
+    request.subarray(at * MIB, (at + 1) * MIB),
+  );
+  for (const client of silent) void client.send(parts);
+}
+
+/** Returns when the member has stopped reading, because it has read everything or applies backpressure. */
+async function untilInputStops(port?: number): Promise<void> {
+  const client = await logIn(port);
+  let before = 0;
+  const growth = async (): Promise<number> => {
+    const read = Number(
+      /total_net_input_bytes:(\d+)/.exec(await client.call('INFO', 'stats'))?.[1],
+    );
+    const grown = read - before;
+    before = read;
+    return grown;
+  };
+  await expect.poll(growth, { interval: 150 }).toBeLessThan(1000);
+}
+
+function times<T>(count: number, make: (index: number) => T): T[] {
+  return Array.from({ length: count }, (_, index) => make(index));
+}
+
+/** `count` requests, in chunks of a thousand that are encoded as they are sent. */
+function* pipeline(count: number, make: (index: number) => Word[]): Generator<Buffer> {
+  for (let from = 0; from < count; from += 1000) {
+    yield Buffer.concat(times(Math.min(1000, count - from), (at) => encodeAll(make(from + at))));
+  }
+}
+
+function* transaction(requests: Iterable<Buffer>): Generator<Buffer> {
+  yield encode('MULTI');
+  yield* requests;
+  yield encode('EXEC');
+}
+
+async function startFullShard(): Promise<void> {
+  directory = mkdtempSync(join(tmpdir(), 'holdfast-memory-'));
+  for (const name of ['001', '002']) cgroups?.add(`small-0001-${name}`, 512 * MIB);
+  cgroups?.add('small-0001-l01', 128 * MIB);
+  vi.stubEnv('NODE_OPTIONS', `${process.env['NODE_OPTIONS'] ?? ''} ${cgroups?.nodeOptions}`);
+  cluster = newCluster();
+  await cluster.start();
+  tls = cluster.ca === null ? null : createSecureContext({ ca: cluster.ca });
+  const client = await logIn();
+  await client.call('SET', 'large', Buffer.alloc(32 * MIB, 'l'));
+  await client.call('SADD', 'set', 'm'.repeat(200));
+  const value = 'v'.repeat(8000);
+  await client.exchange(pipeline(18_000, (i) => ['RPUSH', 'list', `${i}${value}`]));
+  expect(await client.call('INFO', 'memory')).toMatch(/used_memory_human:17\d\.\d+M/);
+}
+
+/** Checks that no member was killed and that the shard takes writes, and records the peaks. */
+async function expectSurvival(caseName: string, tookMs: number): Promise<void> {
+  const members = cluster.members();
+  expect(members.map(({ name }) => cluster.restartsOf(name))).toEqual([0, 0, 0]);
+  // the misbehaving connections are still open
+  const client = await logIn();
+  expect(await client.call('SET', 'probe', tookMs)).toBe('+OK');
+  const peaks = members.map(({ name }) => Math.round((cgroups?.takePeakBytes(name) ?? 0) / MIB));
+  figures.push(`${peaks.join(' / ')} MiB, ${tookMs} ms: ${caseName}`);
+  for (const { socket } of clients.splice(0)) socket.destroy();
+}
+
+describe.skipIf(cgroups === null)('under a memory limit', () => {
+  let startedMs = 0;
+
+  beforeAll(startFullShard, 120_000);
+
+  beforeEach(() => {
+    startedMs = performance.now();
+  });
+
+  afterEach(({ task }) => expectSurvival(task.name, Math.round(performance.now() - startedMs)));
+
+  afterAll(async () => {
+    console.log(`peak resident memory of each member, and duration:\n${figures.join('\n')}`);
+    await cluster.stop();
+    vi.unstubAllEnvs();
+    cgroups?.remove();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  test('a value of 32 MiB can be replaced and read', async () => {
+    const client = await logIn();
+    for (const fill of 'abc') {
+      expect(await client.call('SET', 'large', Buffer.alloc(32 * MIB, fill))).toBe('+OK');
+      const { head, bytes } = await client.exchange([encode('GET', 'large')]);
+      expect(head).toContain(`$${32 * MIB}\r\n${fill}`);
+      expect(bytes).toBeGreaterThan(32 * MIB);
+    }
+  });
+
+  describe.each([1, 10])('input times %i', (scale) => {
+    test(`x${scale} SETBIT and SETRANGE at a huge offset are refused`, async () => {
+      const client = await logIn();
+      for (let i = 0; i < scale; i++) {
+        expect(await client.call('SETBIT', `k${i}`, 4294967295, 1)).toMatch(/^-ERR string exceeds/);
+        expect(await client.call('SETRANGE', `k${i}`, 500 * MIB, 1)).toMatch(
+          /^-ERR string exceeds/,
+        );
+        expect(await client.call('EXISTS', `k${i}`)).toBe(':0');
+      }
+    });
+
+    test(`x${scale} a transaction of 600,000 SETs is refused`, async () => {
+      const sets = pipeline(600_000 * scale, (i) => ['SET', `queued:${i}`, 'value']);
+      const { tail, closed } = await (await logIn()).exchange(transaction(sets));
+      // with little free memory the client is evicted before it reaches its own limit
+      expect(tail).toMatch(scale === 1 ? /transaction exceeds the query buffer limit/ : /QUEUED/);
+      expect(closed).toBe(true);
+      expect(await (await logIn()).call('EXISTS', 'queued:0')).toBe(':0');
+    });
+
+    test(`x${scale} 50 clients that never log in or read do not disturb others`, async () => {
+      const { client } = await portsOf('primary');
+      const greetings = Buffer.from('HELLO\r\n'.repeat(100_000));
+      await sendWithoutReading(50 * scale, () => open(client), greetings);
+      await untilInputStops();
+    });
+
+    test(`x${scale} 50 Sentinel clients that never read do not disturb others`, async () => {
+      const { sentinel } = await portsOf('primary');
+      const questions = Buffer.from('SENTINEL MASTERS\r\n'.repeat(100_000));
+      await sendWithoutReading(50 * scale, () => open(sentinel), questions);
+      await untilInputStops();
+      expect(await (await open(sentinel)).ping()).toMatch(/^\+PONG/);
+    });
+
+    test(`x${scale} LCS of two 11.5 kB strings is computed, or refused`, async () => {
+      const client = await logIn();
+      await client.call('MSET', 'a', 'ab'.repeat(5750 * scale), 'b', 'ac'.repeat(5750 * scale));
+      expect(await client.call('LCS', 'a', 'b', 'LEN')).toMatch(
+        scale === 1 ? /^:5750$/ : /^-ERR Insufficient memory/,
+      );
+    });
+
+    test(`x${scale} SRANDMEMBER -4000000 is refused`, async () => {
+      const reply = await (await logIn()).call('SRANDMEMBER', 'set', -4_000_000 * scale);
+      expect(reply).toMatch(scale === 1 ? /^-ERR reply exceeds/ : /^-ERR value is out of range/);
+    });
+
+    test(`x${scale} tracking many names of 1 kB invalidates the oldest`, async () => {
+      const client = await logIn();
+      await client.exchange([encode('HELLO', 3), encode('CLIENT', 'TRACKING', 'ON')]);
+      const padding = 'k'.repeat(1000);
+      const count = (IS_FULL_RUN ? 280_000 : 20_000) * (IS_FULL_RUN || scale === 1 ? scale : 2);
+      const { closed } = await client.exchange(pipeline(count, (i) => ['GET', `${i}${padding}`]));
+      expect(closed).toBe(false);
+      const stats = await (await logIn()).call('INFO', 'stats');
+      expect(stats).toMatch(/tracking_total_keys:15\d{3}\r/);
+    }, 600_000);
+
+    test(`x${scale} 20 clients that never read a large reply are closed`, async () => {
+      const { client: port } = await portsOf('primary');
+      await sendWithoutReading(20 * scale, () => logIn(port), encode('GET', 'large'));
+      await untilInputStops();
+    });
+
+    test(`x${scale} 20 clients that never finish a large request are closed`, async () => {
+      const { client: port } = await portsOf('primary');
+      const request = encode('SET', 'k', Buffer.alloc(30 * MIB)).subarray(0, -10);
+      await sendWithoutReading(20 * scale, () => logIn(port), request);
+      await untilInputStops();
+    });
+
+    test(`x${scale} 20 subscribers that never read are closed`, async () => {
+      const { client: port } = await portsOf('primary');
+      await sendWithoutReading(20 * scale, () => logIn(port), encode('SUBSCRIBE', 'news'));
+      await untilInputStops();
+      const client = await logIn();
+      for (let i = 0; i < 3; i++) {
+        expect(await client.call('PUBLISH', 'news', Buffer.alloc(10 * MIB))).toMatch(/^:\d+$/);
+      }
+    });
+  });
+
+  test('proxied clients that never read do not disturb the replica', async () => {
+    const { client: port } = await portsOf('replica');
+    await sendWithoutReading(100, () => logIn(port), encode('GET', 'large'));
+    await untilInputStops();
+  });
+
+  test('commands that would build a huge reply, result or value are refused', async () => {
+    const client = await logIn();
+    const keys = times(500_000, (i) => `${i}`);
+    const cases: readonly (readonly [Word[], RegExp])[] = [
+      [['MGET', ...times(100, () => 'large')], /^-ERR reply exceeds/],
+      [['LRANGE', 'list', 0, -1], /^-ERR reply exceeds/],
+      [['LPOP', 'list', 17_000], /^-ERR reply exceeds/],
+      [['DUMP', 'list'], /^-ERR result exceeds/],
+      [['SORT', 'list', 'ALPHA', 'STORE', 'sorted'], /^-ERR result exceeds/],
+      [['COPY', 'list', 'copy'], /^-OOM /],
+      [['WATCH', ...keys], /^-ERR too many keys/],
+      [['BLPOP', ...keys, 0], /^-ERR too many keys/],
+      [['LLEN', 'list'], /^:18000$/],
+    ];
+    for (const [words, reply] of cases) {
+      expect((await client.exchange([encodeAll(words)])).head).toMatch(reply);
+    }
+  });
+
+  test('the most data that a member accepts is loaded again after a restart', async () => {
+    const client = await logIn();
+    const sets = pipeline(100, (i) => ['SETRANGE', `grown:${i}`, 15 * MIB, 'x']);
+    const { tail } = await client.exchange(transaction(sets));
+    expect(tail).toContain('-OOM ');
+    const primary = (await cluster.primaryOf('0001')) ?? '';
+    const { digest } = await cluster.digestOf(primary);
+    for (const { name } of cluster.members()) expect(cluster.restartsOf(name)).toBe(0);
+    await cluster.stop();
+    cluster = newCluster();
+    await cluster.start();
+    for (const { name } of cluster.members().filter(({ kind }) => kind === 'data')) {
+      expect((await cluster.digestOf(name)).digest).toBe(digest);
+    }
+    const again = await logIn();
+    expect(await again.call('DEL', ...times(100, (i) => `grown:${i}`))).toMatch(/^:[1-9]$/);
+  }, 120_000);
+
+  test('connections are refused before they exhaust the memory', async () => {
+    const { client: port } = await portsOf('primary');
+    let accepted = 0;
+    for (let refused = false; !refused && accepted < 2000; ) {
+      const batch = await Promise.all(times(50, async () => (await open(port)).ping()));
+      refused = batch.some((reply) => !reply.startsWith('-NOAUTH'));
+      if (!refused) accepted += batch.length;
+    }
+    figures.push(`${accepted} connections accepted`);
+    expect(accepted).toBeGreaterThanOrEqual(800);
+    for (const { socket } of clients.splice(0)) socket.destroy();
+    await expect.poll(async () => (await open(port)).ping()).toMatch(/^-NOAUTH/);
+  });
+});
