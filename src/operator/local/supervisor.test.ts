@@ -158,6 +158,26 @@ test('a member stops when its supervisor is killed', async () => {
   await eventually(() => !isAlive(pid));
 });
 
+test('a stuck child is killed when the supervisor exits without stopping it', async () => {
+  const options = {
+    name: 'stuck',
+    command: process.execPath,
+    args: ['-e', 'for (const end = Date.now() + 120_000; Date.now() < end; );'],
+    logFile: join(directory, 'node.log'),
+  };
+  const script = `
+    const { SupervisedProcess } = await import(${JSON.stringify(import.meta.resolve('./supervisor.ts'))});
+    const child = new SupervisedProcess(${JSON.stringify(options)});
+    child.start();
+    process.stdout.write(child.pid + '\\n', () => process.exit(130));`;
+  const supervisor = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const [line] = (await once(createInterface({ input: supervisor.stdout }), 'line')) as [string];
+  expect(Number(line)).toBeGreaterThan(0);
+  await eventually(() => !isAlive(Number(line)));
+});
+
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -40,6 +40,12 @@ export type ProcessEvent =
 /** SIGTERM, then this long, then SIGKILL; a pod's grace period. */
 export const STOP_GRACE_MS = 30_000;
 
+/** Killed when this process exits without stopping them. A stuck child would never notice that its stdin closed. */
+const children = new Set<ChildProcess>();
+process.on('exit', () => {
+  for (const child of children) child.kill('SIGKILL');
+});
+
 export class SupervisedProcess {
   readonly name: string;
   readonly #options: ProcessOptions;
@@ -102,6 +108,8 @@ export class SupervisedProcess {
     });
     closeSync(log);
     this.#child = child;
+    children.add(child);
+    child.on('close', () => children.delete(child));
     this.#startedAtMs = performance.now();
     // 'error' without 'exit' means that it never started; 'exit' tells everything else
     child.on('error', () => {
