@@ -1,5 +1,7 @@
 /** Snapshots, truncation and catching up by them (docs/ARCHITECTURE.md, "Snapshots"), on simulated shards. */
 import { expect, test } from 'vitest';
+import type { SnapshotMeta } from '#node/raft/snapshot.ts';
+import { newestSnapshot } from '#node/shard/restore.ts';
 import { ask, pass } from './ask.ts';
 import type { SimConnection } from './client.ts';
 import type { SimMember } from './member.ts';
@@ -264,4 +266,25 @@ test('who slept while another one was elected does not say what a snapshot has t
   // it takes itself for the primary for a moment, though its lease is over
   expect(states).toEqual(new Set(['primary', 'replica']));
   expect(answers).toEqual(new Set([null]));
+});
+
+test('a file that arrives after the log has overtaken it counts as a snapshot of the member', () => {
+  const shard = new SimShard({ seed: 213, kinds: ['data', 'data', 'data'] });
+  const primary = shard.ready();
+  const late = shard.members.find((place) => place !== primary) as SimMember;
+  write(shard, shard.connect(primary), 0, 20);
+  shard.ask(primary, (member) => member.checkpoint());
+  // it gets the checkpoint entry, and makes no file when it replays that after its restart
+  late.disk.snapshots.publishMs = [100_000, 100_001];
+  pass(shard, 1000);
+  shard.crash(late);
+  late.disk.snapshots.publishMs = [1, 2];
+  shard.start(late);
+  pass(shard, 1000);
+  expect(indexes(late)).toEqual([]);
+  const offered = newestSnapshot(primary.disk.snapshots) as SnapshotMeta;
+  shard.ask(late, ({ snapshots }) => snapshots.want(offered, primary.id, late.clock.monotonicMs()));
+  pass(shard, 1000);
+  expect(late.raft?.snapshotIndex).toBe(offered.index);
+  expectLevel(shard);
 });
