@@ -4,7 +4,8 @@
  * meant as it is. The quirks are Redis' too: an empty text matches only an empty pattern, an open `[` goes to the
  * pattern's end, ranges compare bytes as signed, and what has too many `*` matches nothing.
  *
- * One place to go back to, the last `*`, is enough: so no pattern takes more than pattern × text steps.
+ * The matcher only backtracks to the last `*`, which can still take pattern × text steps. It gives up long before that,
+ * so the time of a match is linear in the lengths of its inputs.
  */
 
 const STAR = 0x2a;
@@ -18,7 +19,15 @@ const DASH = 0x2d;
 /** Text is looked for after no more `*` than this. */
 const MOST_STARS = 1000;
 
-/** Does text[textStart, textEnd) match the pattern pattern[patternStart, patternEnd)? */
+/** Bytes of the pattern that backtracking may read again, for each byte of the text. */
+const MOST_RETRIED_BYTES = 128;
+
+/** The command runner turns this into an error reply. */
+export class PatternTooCostlyError extends Error {
+  readonly code = 'PATTERN_TOO_COSTLY';
+}
+
+/** As {@link tryGlob}, but throws {@link PatternTooCostlyError} if it gives up. */
 export function globMatches(
   pattern: Uint8Array,
   patternStart: number,
@@ -28,12 +37,28 @@ export function globMatches(
   textEnd: number,
   ignoreCase = false,
 ): boolean {
+  const matches = tryGlob(pattern, patternStart, patternEnd, text, textStart, textEnd, ignoreCase);
+  if (matches === null) throw new PatternTooCostlyError();
+  return matches;
+}
+
+/** Does text[textStart, textEnd) match pattern[patternStart, patternEnd)? Null if that takes too much backtracking. */
+export function tryGlob(
+  pattern: Uint8Array,
+  patternStart: number,
+  patternEnd: number,
+  text: Uint8Array,
+  textStart: number,
+  textEnd: number,
+  ignoreCase = false,
+): boolean | null {
   if (textStart === textEnd) return patternStart === patternEnd;
   let at = patternStart;
   let from = textStart;
   let starAt = -1;
   let starFrom = 0;
   let stars = 0;
+  let budget = MOST_RETRIED_BYTES * (textEnd - textStart) + (patternEnd - patternStart);
   while (from < textEnd) {
     if (at < patternEnd && pattern[at] === STAR) {
       while (at < patternEnd && pattern[at] === STAR) at++;
@@ -49,6 +74,8 @@ export function globMatches(
       from++;
     } else {
       if (starAt < 0) return false;
+      budget -= at - starAt - next;
+      if (budget < 0) return null;
       at = starAt;
       from = ++starFrom;
     }
@@ -57,7 +84,7 @@ export function globMatches(
   return at === patternEnd;
 }
 
-/** Where the pattern goes on when its element at `at` matches `byte`; -1 when it does not. */
+/** Where the pattern goes on if its element at `at` matches `byte`. Otherwise minus the bytes that were read. */
 function matchOne(
   pattern: Uint8Array,
   at: number,
@@ -103,7 +130,7 @@ function matchClass(
       found = true;
     }
   }
-  if (found === negated) return -1;
+  if (found === negated) return start - at - 1;
   return at < end ? at + 1 : end;
 }
 

@@ -6,7 +6,7 @@
  * array read. What the rules said is kept as text beside it, as Redis 7.2 does, for ACL LIST and GETUSER.
  */
 import { latin1, utf8 } from '#base/bytes.ts';
-import { globMatches } from '#base/glob.ts';
+import { tryGlob } from '#base/glob.ts';
 import type { AclCommand, CommandCatalog } from './catalog.ts';
 import { isCategory } from './categories.ts';
 
@@ -131,7 +131,7 @@ export class Selector {
     if (this.allKeys) return true;
     for (const { access: allowed, pattern } of this.#keys) {
       if ((allowed & access) !== access) continue;
-      if (globMatches(pattern, 0, pattern.length, bytes, start, end)) return true;
+      if (tryGlob(pattern, 0, pattern.length, bytes, start, end)) return true;
     }
     return false;
   }
@@ -152,7 +152,7 @@ export class Selector {
     for (const { pattern } of this.#channels) {
       if (literal) {
         if (latin1(pattern) === latin1(bytes, start, end)) return true;
-      } else if (globMatches(pattern, 0, pattern.length, bytes, start, end)) {
+      } else if (tryGlob(pattern, 0, pattern.length, bytes, start, end)) {
         return true;
       }
     }

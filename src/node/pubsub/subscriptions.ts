@@ -5,7 +5,7 @@
  * and a name without subscribers is gone.
  */
 import { fromLatin1 } from '#base/bytes.ts';
-import { globMatches } from '#base/glob.ts';
+import { tryGlob } from '#base/glob.ts';
 
 /** Channels of the whole cluster, patterns of their names, and channels of the shard that owns their slot. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard-channel';
@@ -131,7 +131,7 @@ export class Subscriptions<S extends Subscriber> {
     const out: Topic<S>[] = [];
     for (const topic of this.#topics.pattern.values()) {
       const { name } = topic;
-      if (globMatches(name, 0, name.length, channel, 0, channel.length)) out.push(topic);
+      if (tryGlob(name, 0, name.length, channel, 0, channel.length)) out.push(topic);
     }
     return out;
   }

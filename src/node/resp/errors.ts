@@ -21,6 +21,7 @@ export const ERRORS = {
   firstDbInvalid: 'ERR invalid first DB index',
   secondDbInvalid: 'ERR invalid second DB index',
   keptName: 'ERR no key may begin with these bytes, which mark keys of other databases',
+  patternTooCostly: 'ERR pattern takes too long to match; shorten the parts between its wildcards',
   keyNotAdmitted: (name: string): string =>
     `ERR '${name}' tried to access a key that is not among its key arguments`,
   /** `name` as COMMAND spells it: lower case, `container|subcommand` for a subcommand. */

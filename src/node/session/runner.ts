@@ -5,6 +5,7 @@
  *
  * A host has one runner: commands run one after the other.
  */
+import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -42,6 +43,13 @@ interface PausedCommand {
   readonly args: Arguments;
   /** What it has made by now, and what they wait for is not known yet. */
   readonly pushes: readonly Push[];
+}
+
+/** The reply for an exception that refuses a command. Throws any other exception again. */
+function errorLineOf(error: unknown, { fullName }: CommandEntry): string {
+  if (error instanceof KeyNotAdmittedError) return ERRORS.keyNotAdmitted(fullName);
+  if (error instanceof PatternTooCostlyError) return ERRORS.patternTooCostly;
+  throw error;
 }
 
 export class Runner implements CommandContext {
@@ -281,8 +289,7 @@ export class Runner implements CommandContext {
     invariant(run !== undefined, 'only commands that can run are looked up');
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
-    if (entry.mayTouchAnyKey) run(this);
-    else this.#runOnKeys(session, entry, run);
+    this.#runOnKeys(session, entry, run);
     this.#entry = null;
     if (weight > 0) {
       const tookMs = clock.monotonicMs() - startMs;
@@ -316,13 +323,13 @@ export class Runner implements CommandContext {
       this.#given = given;
       this.args = withStoredNames(entry, given, keyspace.places.of(database));
     }
-    admitKeys(entry, given, this.args, keyspace.admitted);
+    if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
     try {
       run(this);
     } catch (error) {
-      if (!(error instanceof KeyNotAdmittedError)) throw error;
+      const line = errorLineOf(error, entry);
       reply.truncate(from);
-      reply.error(ERRORS.keyNotAdmitted(entry.fullName));
+      reply.error(line);
     } finally {
       // a script survives a stack overflow inside a command that it calls
       keyspace.admitted.end();
