@@ -47,10 +47,22 @@ async function seats(): Promise<{ readonly primary: Seat; readonly replica: Seat
   return { primary: seat((name) => name === primary), replica: seat((name) => name !== primary) };
 }
 
-/** Deletes claim and pod, as a machine does that takes its disk with it; resolves when the member votes again. */
-async function lose({ name, memberId }: Seat): Promise<void> {
+/** As when a machine takes its disk with it. */
+function deleteClaim(name: string): Promise<string> {
+  return namespace.kubectl('delete', 'pvc', `${name}-1`, '--wait=false');
+}
+
+/** Overwrites a part of the header of the first log segment. */
+function corruptLog(name: string): Promise<string> {
+  const segment = '$(find /data -name "segment-*" | sort | head -n 1)';
+  const script = `printf damaged | dd of="${segment}" bs=1 seek=40 conv=notrunc`;
+  return namespace.kubectl('exec', `${name}-0`, '--', 'sh', '-c', script);
+}
+
+/** Harms the member's data and deletes its pod; resolves when the member votes again. */
+async function lose({ name, memberId }: Seat, harm = deleteClaim): Promise<void> {
   const startedMs = performance.now();
-  await namespace.kubectl('delete', 'pvc', `${name}-1`, '--wait=false');
+  await harm(name);
   const pods = ['delete', 'pod', `${name}-0`, '--grace-period=0', '--force', '--wait=false'];
   await namespace.kubectl(...pods);
   await eventually(`${name} is a new member`, 300_000, async () => {
@@ -80,4 +92,12 @@ test('the volume of a replica, then of the primary, is lost under load', async (
   expect(await namespace.eventReasons('MemoryCluster', 'shop')).toContain('MemberReplaced');
   const [budget] = await namespace.list('pdb');
   expect(budget.spec).toMatchObject({ minAvailable: 2 });
+});
+
+test('a member with a corrupt log is rebuilt, and its data is archived', async () => {
+  const { replica } = await seats();
+  await lose(replica, corruptLog);
+  expect(await namespace.eventReasons('MemoryCluster', 'shop')).toContain('DataDamaged');
+  const files = await namespace.kubectl('exec', `${replica.name}-0`, '--', 'find', '/data');
+  expect(files).toMatch(new RegExp(`removed-${replica.memberId}/log/segment-`));
 });
