@@ -41,9 +41,10 @@ function blockFaults(block: CodeBlock, page: string): readonly string[] {
   }
 }
 
-// whose blocks are drawings
+// their blocks are diagrams
+const DESIGN_PAGES = /^docs\/(ARCHITECTURE\.md|internals\/)/;
 const withBlocks = PAGES.filter(
-  ({ path, blocks }) => blocks.length > 0 && path !== 'docs/ARCHITECTURE.md',
+  ({ path, blocks }) => blocks.length > 0 && !DESIGN_PAGES.test(path),
 );
 
 test.each(withBlocks)('$path: what its blocks name is there', ({ blocks, markdown }) => {

@@ -66,7 +66,9 @@ export interface Page {
   readonly commands: readonly string[];
 }
 
-const files = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md'));
+const files = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter(
+  (name) => name.endsWith('.md'),
+);
 
 export const PAGES: readonly Page[] = ['README.md', ...files.map((name) => `docs/${name}`)].map(
   (path) => {

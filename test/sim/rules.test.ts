@@ -1,4 +1,4 @@
-/** The rules of the write path (docs/ARCHITECTURE.md), each on a simulated shard. */
+/** The rules of the write path (docs/internals/write-path.md), each on a simulated shard. */
 import { expect, test } from 'vitest';
 import { ask, pass } from './ask.ts';
 import { type SimConnection, ReplyError } from './client.ts';

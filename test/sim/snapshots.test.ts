@@ -1,4 +1,4 @@
-/** Snapshots, truncation and catching up by them (docs/ARCHITECTURE.md, "Snapshots"), on simulated shards. */
+/** Snapshots, truncation and catching up by them (docs/internals/snapshots-and-backups.md), on simulated shards. */
 import { expect, test } from 'vitest';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { newestSnapshot } from '#node/shard/restore.ts';

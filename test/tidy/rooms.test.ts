@@ -1,5 +1,5 @@
 /**
- * The table of rooms (docs/ARCHITECTURE.md) as a test: who may import whom, and which rooms are pure.
+ * The table of rooms (docs/internals/code-map.md) as a test: who may import whom, and which rooms are pure.
  * A pure room takes no `node:*` module, no package, and no clock, timer, randomness, console or process.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * A member of a shard without its IO: Raft, keyspace, sessions and the write path between them
- * (docs/ARCHITECTURE.md, rules W1 to W10). The shell feeds it bytes, ticks and completed disk requests, and
+ * (docs/internals/write-path.md, W1 to W10). The shell feeds it bytes, ticks and completed disk requests, and
  * calls {@link Member.turn} once after each bout of clients' input, {@link Member.react} once after each bout of
  * peers' and the disk's; everything leaves through ports.
  *

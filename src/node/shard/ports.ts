@@ -166,7 +166,7 @@ export interface Peers {
 export type PulseStanding = 'leads' | 'follows' | 'leaving';
 
 /**
- * The thread that sends and answers heartbeats while this one is busy (docs/ARCHITECTURE.md, "Pulse"). Nothing here
+ * The thread that sends and answers heartbeats while this one is busy (docs/internals/threads.md). Nothing here
  * waits. Times are this member's monotonic milliseconds.
  */
 export interface Pulse {

@@ -1,6 +1,6 @@
 /**
  * The snapshot files of one member: made from its own keyspace at the shard's checkpoints, or fetched from another
- * member; and what may be dropped because of them (docs/ARCHITECTURE.md, "Snapshots").
+ * member; and what may be dropped because of them (docs/internals/snapshots-and-backups.md).
  *
  *   checkpoint entry → walk in slices → written, unnamed → digest entry committed and equal → named, durable
  *   log members:                                           digest entry committed → fetched, checked, named
