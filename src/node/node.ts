@@ -23,6 +23,7 @@ import type { MetricsSample } from '#node/admin/metrics.ts';
 import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
+import { affordableIoThreads } from '#node/config/budget.ts';
 import type { Options } from '#node/config/options.ts';
 import { isDamage, LogCorruptionError } from '#node/log/errors.ts';
 import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
@@ -386,7 +387,9 @@ export class Node implements NodeFacts {
     if (wanted === null) return null;
     const onDied = (reason: string): void =>
       this.#logger.error({ reason }, 'a thread died; its clients were cut off');
-    return new Porters({ ...wanted, tls: this.#clientTls, clientAuth, onDied });
+    const count =
+      ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(this.#options));
+    return new Porters({ ...wanted, count, tls: this.#clientTls, clientAuth, onDied });
   }
 
   #newLoop(): Loop {

@@ -3,7 +3,7 @@
  * keyspace almost full. Each case runs with an input that would exceed the limit, and with ten times that input. The
  * kernel kills a member that exceeds its limit, so the tests check that none restarts.
  *
- * It prints the peak memory of each case. MEMORY_TLS=no and MEMORY_IO_THREADS=n select other transports.
+ * It prints the peak memory of each case. MEMORY_IO_THREADS=n sets `io-threads`.
  * MEMORY_FULL=1 tracks 280,000 and 2,800,000 names, which takes several minutes.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -28,7 +28,6 @@ spec:
   numReplicasPerShard: 1
   clusterMode: false
   aclName: users
-  tlsEnabled: ${process.env['MEMORY_TLS'] !== 'no'}
   transactionLog: {resources: {limits: {memory: 128Mi}}}
 ---
 apiVersion: holdfast.dev/v1alpha1
@@ -186,10 +185,13 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
 
   afterAll(async () => {
     console.log(`peak resident memory of each member, and duration:\n${figures.join('\n')}`);
-    await cluster.stop();
-    vi.unstubAllEnvs();
-    cgroups?.remove();
-    rmSync(directory, { recursive: true, force: true });
+    try {
+      await cluster.stop();
+    } finally {
+      vi.unstubAllEnvs();
+      cgroups?.remove();
+      rmSync(directory, { recursive: true, force: true });
+    }
   });
 
   test('a value of 32 MiB can be replaced and read', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseArguments } from './arguments.ts';
-import { budgetOf, loadableBytes } from './budget.ts';
+import { affordableIoThreads, budgetOf, loadableBytes } from './budget.ts';
 import type { Options } from './options.ts';
 
 const MIB = 1024 * 1024;
@@ -26,6 +26,7 @@ test('a default member has the same limits with and without a cgroup', () => {
     clientBytes: 80 * MIB,
     trackingBytes: 16 * MIB,
   });
+  expect(affordableIoThreads(options)).toBe(1);
   expect(loadableBytes(192 * MIB)).toBe(225 * MIB);
 });
 

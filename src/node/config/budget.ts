@@ -94,6 +94,11 @@ export function sizedDefaults(options: Options, containerBytes: number): Partial
   };
 }
 
+/** How many I/O threads a member starts at most, unless `io-threads` is set. Each takes about 15 MiB. */
+export function affordableIoThreads(size: Size): number {
+  return Math.max(1, Math.floor(spareBytesOf(size) / (128 * MIB)));
+}
+
 /** The most data that a member with this `maxmemory` accepts, and therefore must be able to load. */
 export function loadableBytes(maxmemory: number): number {
   return maxmemory + budgetOf({ memoryLimit: memoryLimitFor(maxmemory), maxmemory }).overshootBytes;
