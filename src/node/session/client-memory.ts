@@ -43,7 +43,7 @@ const CONNECTION_RESERVE_BYTES = 16 * KIB * KIB;
 /** Copies of a request that exist while it is executed and logged. */
 const REQUEST_COPIES = 4;
 /** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
-const REPLY_COPIES = 3;
+const REPLY_COPIES = 2.5;
 /** How far input may grow the buffers beyond their limit while no commands run, as a part of that limit. */
 const INPUT_MARGIN = 1 / 8;
 /** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
