@@ -389,6 +389,7 @@ export class Node implements NodeFacts {
       this.#logger.error({ reason }, 'a thread died; its clients were cut off');
     const count =
       ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(this.#options));
+    if (count === 0) return null;
     return new Porters({ ...wanted, count, tls: this.#clientTls, clientAuth, onDied });
   }
 

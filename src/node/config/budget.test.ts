@@ -26,7 +26,7 @@ test('a default member has the same limits with and without a cgroup', () => {
     clientBytes: 80 * MIB,
     trackingBytes: 16 * MIB,
   });
-  expect(affordableIoThreads(options)).toBe(1);
+  expect(affordableIoThreads(options)).toBe(0);
   expect(loadableBytes(192 * MIB)).toBe(225 * MIB);
 });
 

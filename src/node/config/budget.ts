@@ -94,9 +94,12 @@ export function sizedDefaults(options: Options, containerBytes: number): Partial
   };
 }
 
-/** How many I/O threads a member starts at most, unless `io-threads` is set. Each takes about 15 MiB. */
+/**
+ * How many I/O threads a member starts at most, unless `io-threads` is set. Each has its own heap and makes further
+ * copies of large replies, which a default member cannot afford when its keyspace is full.
+ */
 export function affordableIoThreads(size: Size): number {
-  return Math.max(1, Math.floor(spareBytesOf(size) / (128 * MIB)));
+  return Math.floor(spareBytesOf(size) / (256 * MIB));
 }
 
 /** The most data that a member with this `maxmemory` accepts, and therefore must be able to load. */

@@ -180,7 +180,7 @@ const ENGINE = {
     min: 1,
     max: 16,
     zeroMeans: 'by processors',
-    why: 'Threads that serve clients, as in Redis: 1 runs commands, the others read, write and encrypt for it. By processors: 1 where there are fewer than four or only a few clients, else as many as there are, up to 5, or fewer on a small member (2 with 512 MiB).',
+    why: 'Threads that serve clients, as in Redis: 1 runs commands, the others read, write and encrypt for it. By processors: 1 where there are fewer than four or only a few clients, else as many as there are, up to 5, or fewer on a small member (1 with 512 MiB, 2 with 1 GiB).',
   }),
   enableTestCommands: choiceOption({
     of: ['no', 'yes'],
