@@ -284,7 +284,7 @@ or (
         'The member skipped an effect instead of stopping, and asked the primary for a digest comparison. A correct primary never logs such an effect. Version d464de7 could, for a script without declared keys inside `MULTI`, or for `GEORADIUS` with a repeated `STORE`.',
       look: [
         'The log line `committed data does not fit the keyspace` has the key, the log index and the reason.',
-        'If a snapshot had the key twice, the second value is kept as `{<key>}:duplicate:1`, or `<key>:duplicate:1` if the name contains braces.',
+        'If a snapshot had the key twice, the second value is kept as `{<key>}:duplicate:1`, or as `<key>:duplicate:<number>` if the name contains braces. The log line has the suffix.',
       ],
       act: [
         'Check the value of each logged key and correct it from your application or from a backup.',

@@ -5,7 +5,7 @@ import { Crc64 } from '#node/rdb/crc64.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
 import { OPCODE } from './rdb-opcodes.ts';
-import type { PartSource, RdbPlan, RdbVersion } from './rdb-plan.ts';
+import type { ExportedPart, RdbPlan, RdbVersion } from './rdb-plan.ts';
 import { RdbRecords } from './rdb-records.ts';
 
 /** The opcode, and the checksum. */
@@ -15,7 +15,10 @@ const END_BYTES = 9;
  * Reads all parts, and says what the file will be. Rejects with SnapshotCorruptError when one is damaged, and with what
  * a source throws.
  */
-export async function planRdb(parts: readonly PartSource[], version: RdbVersion): Promise<RdbPlan> {
+export async function planRdb(
+  parts: readonly ExportedPart[],
+  version: RdbVersion,
+): Promise<RdbPlan> {
   const records = new RdbRecords(version, null);
   const libraries = new Map<string, Library>();
   let sizeBytes = END_BYTES;
@@ -37,7 +40,7 @@ export async function planRdb(parts: readonly PartSource[], version: RdbVersion)
 
 /** The file, in pieces that are good until the next is asked for. */
 export async function* writeRdb(
-  parts: readonly PartSource[],
+  parts: readonly ExportedPart[],
   plan: RdbPlan,
 ): AsyncGenerator<Uint8Array> {
   const crc = new Crc64();
@@ -59,12 +62,12 @@ export async function* writeRdb(
 
 /** What becomes of the records of all parts. */
 async function* readParts(
-  parts: readonly PartSource[],
+  parts: readonly ExportedPart[],
   records: RdbRecords,
   libraries: Map<string, Library>,
 ): AsyncGenerator<Uint8Array> {
-  for (const open of parts) {
-    const reader = new SnapshotReader(null, records);
+  for (const { open, slots } of parts) {
+    const reader = new SnapshotReader(null, records).onlySlots(slots);
     records.nowMs = () => reader.head?.shardTimeMs ?? 0;
     for await (const bytes of open()) {
       reader.push(bytes);

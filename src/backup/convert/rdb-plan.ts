@@ -9,6 +9,12 @@ import type { RdbDatabase } from './rdb-content.ts';
 /** Opens a part of a backup, which is a snapshot file, at its beginning. */
 export type PartSource = () => AsyncIterable<Uint8Array>;
 
+/** A part of a backup, with the slots that its shard owned. */
+export interface ExportedPart {
+  readonly open: PartSource;
+  readonly slots: readonly (readonly [number, number])[];
+}
+
 /**
  * Of the format: 10 is read from Redis 7.0 on, 11 from 7.2 and by Valkey 8, 12 from 7.4. Only in 12 is there room for
  * hash fields that expire.

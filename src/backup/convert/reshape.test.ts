@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -6,6 +7,7 @@ import { describeAll } from '#node/keyspace/testing/model.ts';
 import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
 import { readSnapshotHead } from '#node/snapshot/reader.ts';
 import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+import { planRdb } from './rdb-export.ts';
 import { type NewShard, Reshape } from './reshape.ts';
 
 const WHOLE = [0, 16_383] as const;
@@ -153,4 +155,36 @@ test('a new file says whose it is, and nothing of users and members before', () 
     settings: new Uint8Array(0),
     formatLevel: 2,
   });
+});
+
+test('a key in a part whose shard did not own its slot is left out of a restore and an export', async () => {
+  // `b` and `{b}…` are in the lower half of the slots, `a` in the upper
+  const [lower, upper] = [new Driver('primary'), new Driver('primary')];
+  for (const [driver, value] of [
+    [lower, 'lower'],
+    [upper, 'upper'],
+  ] as const) {
+    driver.set('a', value);
+    driver.set('b', value);
+    driver.set('{a}long', value.repeat(10_000));
+    for (let i = 0; i < 2000; i++) driver.push('{b}list', false, value);
+  }
+  const expected = new Map([
+    ...[...lower.describeAll()].filter(([key]) => key.includes('b')),
+    ...[...upper.describeAll()].filter(([key]) => !key.includes('b')),
+  ]);
+  const files = [fileOf(lower.keyspace), fileOf(upper.keyspace)];
+
+  const pieces: Uint8Array[] = [];
+  const emit = (bytes: Uint8Array): void => void pieces.push(bytes.slice());
+  const work = new Reshape(
+    [{ clusterId: 'c', name: '0001', slots: [WHOLE], voters: ['a'], emit }],
+    [HEAD],
+  );
+  for (const [i, file] of files.entries()) work.reader().onlySlots([HALVES[i]]).push(file);
+  work.finish();
+  expect(load(Buffer.concat(pieces)).driver.describeAll()).toEqual(expected);
+
+  const parts = files.map((file, i) => ({ open: () => Readable.from([file]), slots: [HALVES[i]] }));
+  expect((await planRdb(parts, 11)).databases).toEqual([{ number: 0, keys: 4, expiring: 0 }]);
 });

@@ -69,7 +69,7 @@ async function openParts(
     memoryFor: (slots) => memoryFor(manifest, slots),
     pour: async (into, after) => {
       for (const part of manifest.parts) {
-        await readPart(store, part, into.reader(laterMs(part)), after);
+        await readPart(store, part, into.reader(laterMs(part)).onlySlots(part.slots), after);
       }
     },
   };

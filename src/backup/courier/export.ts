@@ -14,7 +14,10 @@ export async function exportRdb(task: ExportTask, store: Store, say: Say): Promi
   // once to know what the file will be, once to write it
   progress.expect(2 * totalsOf(parts).sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
-  const sources = parts.map((part) => () => paced(store, part.object, after));
+  const sources = parts.map(({ object, slots }) => ({
+    open: () => paced(store, object, after),
+    slots,
+  }));
   const plan = await planRdb(sources, task.version);
   const object = rdbNameOf(task.manifest);
   if (!(await isWritten(store, object, plan))) {

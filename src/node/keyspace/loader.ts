@@ -15,7 +15,7 @@ import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { invariant } from '#base/invariant.ts';
 import { listpackEntryBytes } from '#node/data/listpack-bytes.ts';
 import { readPart } from '#node/data/stream-parts.ts';
-import { ownNameStart } from './databases.ts';
+import { ownNameStart, tableOf } from './databases.ts';
 import {
   FIELD_PREFIX_BYTES,
   FIELD_TIME_AT,
@@ -174,10 +174,12 @@ export class Loader implements PartTaker {
     if (store.conflicts.listener === null) return null;
     const ownStart = ownNameStart(bytes, start, end);
     const own = latin1(bytes, ownStart, end);
-    // in the same slot as the key
+    const table = store.slot;
     const stem = latin1(bytes, start, ownStart) + (/[{}]/.test(own) ? own : `{${own}}`);
     for (let number = 1; ; number++) {
       const name = fromLatin1(`${stem}:duplicate:${number}`);
+      // a name with braces but no hash tag reaches its slot only with some numbers
+      if (tableOf(name, 0, name.length) !== table) continue;
       if (store.locate(name, 0, name.length) !== 0) continue;
       const reason = `the snapshot has the key twice; one value is kept with the suffix :duplicate:${number}`;
       store.conflicts.report(bytes.subarray(start, end), reason);

@@ -56,6 +56,7 @@ export interface OpListener {
 /** A value of which parts have come. */
 interface OpenValue {
   readonly type: ValueType;
+  readonly isWanted: boolean;
   /** Where the loader has it; 0 when nothing is loaded. */
   readonly record: number;
   /** Elements, or bytes of a string. */
@@ -72,7 +73,12 @@ export class OpReader implements ElementSource, ElementTaker {
   records = 0;
   elements = 0;
   readonly content = new ContentDigest();
-  readonly #loader: PartTaker | null;
+  /** Selects the records for the loader and the listener; null for all. The others are only checked. */
+  wants: ((key: ByteRange) => boolean) | null = null;
+  readonly #taker: PartTaker | null;
+  /** The taker, or null while an unwanted record is read. */
+  #loader: PartTaker | null;
+  #isWanted = true;
   readonly #listener: OpListener | null;
   readonly #open = new Map<number, OpenValue>();
   #opened = 0;
@@ -113,6 +119,7 @@ export class OpReader implements ElementSource, ElementTaker {
   #elementsBefore = 0;
 
   constructor(loader: PartTaker | null, listener: OpListener | null = null) {
+    this.#taker = loader;
     this.#loader = loader;
     this.#listener = listener;
   }
@@ -168,7 +175,7 @@ export class OpReader implements ElementSource, ElementTaker {
     if (op === OP_PART) this.#part(byte & ((1 << OP_SHIFT) - 1));
     else this.#record(op, byte);
     if (this.#piecesAt !== this.#pieces.length) this.#corrupt('bytes that belong to nothing');
-    if (this.#listener !== null) this.#tell(this.#listener);
+    if (this.#listener !== null && this.#isWanted) this.#tell(this.#listener);
     if (this.#piecesAt === 0) return;
     this.#pieces.clear();
     this.#piecesAt = 0;
@@ -213,11 +220,17 @@ export class OpReader implements ElementSource, ElementTaker {
     const at = this.#skip(3);
     head.accessedAt24 = this.#view.getUint16(at, true) | (this.#bytes[at + 2] << 16);
     this.#range(key);
+    this.#select(this.wants?.(key) ?? true);
     this.records++;
     this.content.begin(head.type, head.expiresAtMs, key);
     if (op === OP_OPEN) this.#beginParts();
     else if (op === OP_WHOLE && type === TYPE_STRING) this.addString(this.first());
     else if (type !== TYPE_STRING) this.#collection(type);
+  }
+
+  #select(isWanted: boolean): void {
+    this.#isWanted = isWanted;
+    this.#loader = isWanted ? this.#taker : null;
   }
 
   #collection(type: CollectionType): void {
@@ -242,6 +255,7 @@ export class OpReader implements ElementSource, ElementTaker {
     this.number = this.#opened++;
     this.#open.set(this.number, {
       type,
+      isWanted: this.#isWanted,
       record: this.#load(isString, size),
       size,
       received: 0,
@@ -271,6 +285,7 @@ export class OpReader implements ElementSource, ElementTaker {
     const value = this.#open.get(id);
     if (value === undefined || value.type !== number) this.#corrupt('a part of nothing');
     const { type } = value;
+    this.#select(value.isWanted);
     this.number = id;
     this.afterNumber = this.#at;
     const index = DECLARATIONS[type].isIndexed ? this.#leb128() : 0;

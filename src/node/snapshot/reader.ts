@@ -4,7 +4,9 @@
  *
  * When it throws, the keyspace holds a part of the file: the caller clears it.
  */
+import { SLOT_COUNT } from '#base/slot.ts';
 import { digestText } from '#node/keyspace/content-digest.ts';
+import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
 import type { PartTaker } from '#node/keyspace/record-taker.ts';
@@ -42,6 +44,17 @@ export class SnapshotReader {
   ) {
     this.#keyspace = keyspace;
     this.#ops = new OpReader(keyspace === null ? taker : keyspace.load(), listener);
+  }
+
+  /**
+   * Passes on only the keys in these slot ranges, and those of other databases. Version d464de7 could write a key to a
+   * shard that did not own it; that copy must not replace the owner's.
+   */
+  onlySlots(slots: readonly (readonly [number, number])[]): this {
+    const isWanted = new Uint8Array(TABLE_COUNT).fill(1, SLOT_COUNT);
+    for (const [first, last] of slots) isWanted.fill(1, first, last + 1);
+    this.#ops.wants = ({ bytes, start, end }) => isWanted[tableOf(bytes, start, end)] === 1;
+    return this;
   }
 
   /** Takes the next bytes of the file. Throws {@link SnapshotCorruptError}, and ArenaFullError when memory ends. */

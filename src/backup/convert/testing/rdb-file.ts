@@ -115,14 +115,14 @@ export async function rdbOf(
   snapshots: readonly Uint8Array[],
   version: RdbVersion,
 ): Promise<Uint8Array> {
-  const parts = snapshots.map(
-    (bytes) =>
-      async function* () {
-        for (let at = 0; at < bytes.length; at += 100_000) {
-          yield await Promise.resolve(bytes.subarray(at, at + 100_000));
-        }
-      },
-  );
+  const parts = snapshots.map((bytes) => ({
+    slots: [[0, 16_383] as const],
+    async *open() {
+      for (let at = 0; at < bytes.length; at += 100_000) {
+        yield await Promise.resolve(bytes.subarray(at, at + 100_000));
+      }
+    },
+  }));
   const plan = await planRdb(parts, version);
   const pieces: Uint8Array[] = [];
   for await (const piece of writeRdb(parts, plan)) pieces.push(piece.slice());

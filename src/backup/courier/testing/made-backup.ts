@@ -16,6 +16,8 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
 
 const SLOTS: readonly (readonly SlotRange[])[] = [[[0, 8191]], [[8192, 16383]]];
+/** A hash tag in each of these. */
+const TAGS = ['b', 'a'];
 
 export function folderAt(path: string): Access {
   return { store: { kind: 'folder', path }, encryptionKeyFile: '' };
@@ -30,7 +32,7 @@ export function makeBackup(
   const object = manifestName('shop', 'id', backup);
   const parts = SLOTS.map((slots, at) => {
     const driver = new Driver('primary');
-    for (let i = 0; i < keys; i++) driver.set(`${at}:${i}`, `value ${i}`);
+    for (let i = 0; i < keys; i++) driver.set(`{${TAGS[at]}}${i}`, `value ${i}`);
     const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES });
     const { records, digest } = load(bytes);
     const name = partName(object, '0123456789ab', `000${at + 1}`);
