@@ -101,16 +101,22 @@ test('all RDB files of a folder are loaded, unless two of them hold the same key
   await expect(restoredKeys('shards/')).rejects.toThrow('in both shards/1.rdb and shards/3.rdb');
 });
 
-test.each(['2.RDB', 'dump (2).rdb', '2.rdb.gz', 'dump', 'linked/'])(
-  'a folder is refused if the data in %s would be left out',
-  async (name) => {
-    fs.rmSync(join(root, 'partial'), { recursive: true, force: true });
-    write('partial/1.rdb', read('one.rdb'));
-    const bytes = name.endsWith('.gz') ? gzipSync(read('other.rdb')) : read('other.rdb');
-    if (name === 'linked/') fs.symlinkSync(join(root, 'data'), join(root, 'partial/linked'));
-    else write(`partial/${name}`, bytes);
-    await expect(restoredKeys('partial/')).rejects.toThrow(
-      `partial/${name} in ${root} would be left`,
-    );
-  },
-);
+test.each([
+  '2.RDB',
+  'dump (2).rdb',
+  'dump.rdb (1)',
+  '.2.rdb',
+  '2.rdb.gz',
+  '2.gz',
+  'dump',
+  'linked/',
+])('a folder is refused if the data in %s would be left out', async (name) => {
+  fs.rmSync(join(root, 'partial'), { recursive: true, force: true });
+  write('partial/1.rdb', read('one.rdb'));
+  const bytes = name.endsWith('.gz') ? gzipSync(read('other.rdb')) : read('other.rdb');
+  if (name === 'linked/') fs.symlinkSync(join(root, 'data'), join(root, 'partial/linked'));
+  else write(`partial/${name}`, bytes);
+  await expect(restoredKeys('partial/')).rejects.toThrow(
+    `partial/${name} in ${root} would be left`,
+  );
+});

@@ -9,8 +9,8 @@ import { CourierError } from './errors.ts';
 
 /** The files of a Redis AOF folder, the folder's default name, and the single file of Redis 6 and earlier. */
 const AOF_NAME = /(\.aof|\.aof\.manifest|\.\d+\.base\.rdb|(^|\/)appendonlydir)$/i;
-/** An RDB file that is compressed, or whose name is not valid. */
-const OTHER_RDB_NAME = /\.(rdb|aof)(\.(gz|bz2|xz|zst|lz4|zip))?$/i;
+/** An archive, which may hold an RDB file, or an RDB file whose name is not valid. */
+const OTHER_RDB_NAME = /\.(rdb|aof)\b[^./]*$|\.(t?gz|bz2|xz|zst|lz4|zip|tar)$/i;
 /** An AOF without an RDB preamble starts with a command or a timestamp. */
 const AOF_START = /^(\*\d+\r\n\$|#TS:\d)/;
 const RDB_START = /^(REDIS\d{4}|VALKEY\d{3})/;

@@ -100,7 +100,10 @@ export class FolderStore implements Store {
 
   async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
     for (const name of await this.#entries(prefix, onSkipped)) {
-      if (name.includes('/.') || name.startsWith('.')) continue;
+      if (name.includes('/.') || name.startsWith('.')) {
+        onSkipped?.(name);
+        continue;
+      }
       const found = await stat(join(this.place, name)).catch(() => null);
       if (found?.isDirectory() === true) onSkipped?.(`${name}/`);
       else if (found?.isFile() !== true || !isObjectName(name)) onSkipped?.(name);
@@ -175,7 +178,9 @@ export class FolderStore implements Store {
     // what the caller's content rejects with is the caller's
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined || !(error as object).hasOwnProperty('errno')) return error;
-    const text = `cannot ${what} in ${this.place}: ${message}`;
+    const reason =
+      code === 'EISDIR' ? 'it is a folder; end the name of a folder with "/"' : message;
+    const text = `cannot ${what} in ${this.place}: ${reason}`;
     return new StoreError(CODES[code] ?? 'Failed', text, { cause: error });
   }
 }
