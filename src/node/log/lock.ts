@@ -18,6 +18,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { DirectoryLockedError, LockUnavailableError } from './errors.ts';
 
 const SQLITE_BUSY = 5;
+/** SQLITE_CORRUPT and SQLITE_NOTADB: the lock was free, but the file is not empty as it should be. */
+const SQLITE_DAMAGE: ReadonlySet<number | undefined> = new Set([11, 26]);
 
 /**
  * Takes the lock `file` on behalf of its directory, which exists; the returned function gives it back. Throws
@@ -34,8 +36,11 @@ export function takeLock(file: string): () => void {
     database.exec('PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE');
   } catch (error) {
     database?.close();
-    if ((error as { errcode?: number }).errcode === SQLITE_BUSY) {
-      throw new DirectoryLockedError(directory, holderOf(holderFile));
+    const { errcode } = error as { errcode?: number };
+    if (errcode === SQLITE_BUSY) throw new DirectoryLockedError(directory, holderOf(holderFile));
+    if (SQLITE_DAMAGE.has(errcode) && fs.statSync(file).size > 0) {
+      fs.truncateSync(file);
+      return takeLock(file);
     }
     throw new LockUnavailableError(directory, error);
   }
