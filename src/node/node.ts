@@ -290,6 +290,8 @@ export class Node implements NodeFacts {
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#reportDamage(error);
+      // other members count a voter with an open link as present, and would refuse a recovery
+      this.#neighbours.links.close();
     }
   }
 

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type ClusterEvent, LocalCluster } from '#operator/local/cluster.ts';
 import { defineClusters } from '#operator/local/definition.ts';
 import { parseManifests } from '#operator/local/manifest.ts';
+import { orderRecovery } from '#operator/local/recovery.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1
@@ -154,6 +155,27 @@ test('without a healthy majority damaged data is left untouched, until the major
   expect((await cluster.statusOf(one)).keys).toBe(KEYS);
   expect(segmentsDigest(join(dataOf(one), `removed-${memberId}`, 'log'))).toBe(before);
 }, 120_000);
+
+test('the recovery that is advised for a damaged majority works', async () => {
+  await cluster.ready();
+  const damaged = [await dataMember('primary'), await dataMember('replica')];
+  const oldIds = await Promise.all(
+    damaged.map(async (name) => (await cluster.statusOf(name)).memberId),
+  );
+  events.length = 0;
+  for (const member of damaged) cluster.kill(member, 'SIGSTOP');
+  for (const member of damaged) restartWith(member, damageFirstSegment);
+  const advised = (): string | undefined => {
+    const why = events.findLast((event) => event.type === 'waiting')?.why ?? '';
+    return /LOG_CORRUPT.*LOG_CORRUPT.*holdfast recover shop (\S+)/.exec(why)?.[1];
+  };
+  await expect.poll(advised, PATIENCE).toBeDefined();
+  expect(orderRecovery(directory, 'shop', advised() ?? '')).toBe(true);
+  for (const [i, member] of damaged.entries()) {
+    await rebuilt(member, oldIds[i]);
+    expect((await cluster.statusOf(member)).keys).toBe(KEYS);
+  }
+}, 180_000);
 
 test('stuck members are restarted, and recovery is not advised while their data is there', async () => {
   await cluster.ready();

@@ -62,7 +62,7 @@ export function describeRemainder(
   order: (argument: string) => string,
 ): string {
   const [best] = survivors;
-  const damage = `has damaged data on ${andMore(damaged)}, which stays untouched while there is no majority, and `;
+  const damage = `has damaged data on ${andMore(damaged)}, which is left untouched. It `;
   const lost = `${damaged.length > 0 ? damage : ''}has lost its majority`;
   if (best === undefined && damaged.length > 0) {
     return `${lost}: no intact member answers. Bring one back, put back a copy of the damaged files and restart their member, or restore a backup into a new cluster`;
@@ -72,11 +72,11 @@ export function describeRemainder(
     ({ name, status }) =>
       `${name} (log up to entry ${status.lastIndex} of term ${status.lastTerm ?? '?'})`,
   );
-  return (
-    `${lost}: of ${voters} voters there is only ${andMore(logs)}. It goes on by itself when the others are back. ` +
-    'Only if they are lost for good: it can go on with one of these alone, and loses what that one has not got. For ' +
-    `${best.name}: ${order(argumentFor(shard, best))}`
-  );
+  const choice =
+    damaged.length > 0
+      ? 'Bring back the members that are missing, or put back a copy of the damaged files. Otherwise the shard can continue with one intact member, and loses the writes that this member lacks.'
+      : 'It goes on by itself when the others are back. Only if they are lost for good: it can go on with one of these alone, and loses what that one has not got.';
+  return `${lost}: of ${voters} voters there is only ${andMore(logs)}. ${choice} For ${best.name}: ${order(argumentFor(shard, best))}`;
 }
 
 function argumentFor(shard: string, { name, status }: Survivor): string {
