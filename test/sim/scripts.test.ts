@@ -73,3 +73,45 @@ test('a replica that is elected ends its paused script and serves', () => {
   shard.world.runUntil(shard.world.nowMs + 100);
   expect((clients[elected].replies.at(-1) as ReplyError).line).toMatch(/^TRYAGAIN Script ended/);
 });
+
+const TRANSFER = `redis.call('DECRBY', KEYS[1], 10) for i = 1, 6e6 do end return redis.call('INCRBY', KEYS[2], 10)`;
+
+test.each(['healthy', 'cut off'])(
+  'async: a long script is applied whole or not at all (%s)',
+  (state) => {
+    const limits = { asyncLossBoundMs: 100 };
+    const shard = new SimShard({ seed: 83, durability: 'async', electionTimeoutMs: 2000, limits });
+    const primary = shard.ready(20_000);
+    const { scripts } = primary.member?.host.runner ?? {};
+    const client = shard.connect(primary);
+    ask(shard, client, 'MSET', '{a}from', '100', '{a}to', '0');
+    shard.world.runUntil(shard.world.nowMs + 200);
+    if (state === 'cut off') {
+      shard.network.isolate(
+        primary.id,
+        shard.members.map(({ id }) => id),
+      );
+      ask(shard, client, 'SET', 'in flight', '1');
+      shard.world.runUntil(shard.world.nowMs + 20);
+    }
+    // true time passes while the script runs, so ticks come between its slices
+    const { clock } = primary;
+    const monotonicMs = clock.monotonicMs.bind(clock);
+    clock.monotonicMs = () => {
+      if (scripts?.running) shard.world.nowMs += 1;
+      return monotonicMs();
+    };
+    client.commands([
+      ['INCR', 'other'],
+      ['EVAL', TRANSFER, '2', '{a}from', '{a}to'],
+    ]);
+    expect(shard.world.runWhile(() => scripts?.paused === false, 5000)).toBe(true);
+    shard.network.heal();
+    shard.world.runUntil(shard.world.nowMs + 1000);
+    const values = state === 'healthy' ? ['90', '10'] : ['100', '0'];
+    expect(JSON.stringify(client.replies.at(-1))).toMatch(
+      state === 'healthy' ? /^10$/ : /NOREPLICAS/,
+    );
+    expect(ask(shard, client, 'MGET', '{a}from', '{a}to')).toEqual(values);
+  },
+);

@@ -52,6 +52,12 @@ const OVER_BUDGET = /^-(?:OOM command not allowed: it needs|ERR write exceeds th
 /** The error of a script that exceeded the interpreter's memory limit. */
 const INTERPRETER_FULL = /^ERR (?:user_\w+:\d+: )?not enough memory/;
 
+/** Clients retry after these errors, so a script that has already written is rolled back. */
+const TRANSIENT_REFUSALS: ReadonlySet<string> = new Set([
+  ERRORS.lossBound,
+  ERRORS.scriptMovingSlot,
+]);
+
 const MINUS = 0x2d;
 const NO_ERROR = new Uint8Array();
 
@@ -368,6 +374,7 @@ export class ScriptRunner implements LuaHost {
       this.#host.statistics.rejected[entry.id]++;
       reply.error(refusal);
       this.#host.statistics.countError(errorCode(reply.bytes, 0));
+      if (this.#budget.hasWritten && TRANSIENT_REFUSALS.has(refusal)) this.end(refusal);
     }
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));

@@ -58,10 +58,13 @@ export class LossBound {
   /**
    * To be called with every tick. A thread that was busy has yet to read what others have committed meanwhile, so the
    * time since the last look does not count in full.
+   * @param isBatchHeld a paused script keeps the open batch from closing, so disks and majority are not at fault.
    */
-  look(nowMs: number, committedIndex: number): void {
+  look(nowMs: number, committedIndex: number, isBatchHeld = false): void {
     const sinceMs = Math.min(nowMs - this.#lookedMs, this.#boundMs * LOOK_PART);
-    const news = committedIndex !== this.#committedIndex || this.#batches.oldestMs === Infinity;
+    const { inFlightCount, oldestMs } = this.#batches;
+    const isIdle = isBatchHeld ? inFlightCount === 0 : oldestMs === Infinity;
+    const news = committedIndex !== this.#committedIndex || isIdle;
     this.#silentMs = news ? 0 : this.#silentMs + sinceMs;
     this.#lookedMs = nowMs;
     this.#committedIndex = committedIndex;

@@ -176,7 +176,7 @@ export class Member {
     this.host.measure(now);
     this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
-    this.host.lossBound?.look(now, this.applier.committedIndex);
+    this.host.lossBound?.look(now, this.applier.committedIndex, this.host.runner.scripts.paused);
     const frees = this.keyspace.freeSlice(SLICE_ELEMENTS);
     const compacts = this.keyspace.compactSlice(SLICE_ELEMENTS);
     this.tidies = frees || compacts;
