@@ -202,8 +202,11 @@ export class Hashes {
   ): boolean {
     const store = this.#store;
     const hash = this.#hash;
+    const isNewKey = store.locate(key, keyStart, keyEnd) === 0;
     this.makeTimed(key, keyStart, keyEnd);
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
+    // undoing the first field would delete the key before its creation is undone
+    if (isNewKey) store.keeping = false;
     const isThere = hash.seek(root, field, fieldStart, fieldEnd);
     let isNew = true;
     if (isThere) {

@@ -167,3 +167,13 @@ test('one expiry step logs a long key only a few times, and later steps expire t
     expect(keyspace.effects.length).toBeLessThan(400_000);
   }
 });
+
+test('HSETEX on a new key can be undone', () => {
+  const { host, call } = start();
+  host.durable = true;
+  const before = host.keyspace.openBatch - 1;
+  call('HSETEX h EX 100 FIELDS 2 a 1 b 2');
+  expect(host.keyspace.size).toBe(1);
+  expect(host.keyspace.undo(before)).toBe(true);
+  expect(host.keyspace.size).toBe(0);
+});
