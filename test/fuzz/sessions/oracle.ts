@@ -18,10 +18,11 @@ import { admittedCommands } from '#node/commands/table.ts';
 import { ownNameStart, placeOf, tableOf } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Store } from '#node/keyspace/store.ts';
+import { ERRORS } from '#node/resp/errors.ts';
 import { Runner } from '#node/session/runner.ts';
 import type { Member } from '#node/shard/member.ts';
 import { endOfReply } from './replies.ts';
-import { SLOW_CALL } from './scripts.ts';
+import { FATAL_CALL, SLOW_CALL } from './scripts.ts';
 
 /** Commands whose key can be in another database. */
 const ACROSS_DATABASES = new Set(['copy', 'move']);
@@ -108,7 +109,9 @@ function withChecks(spec: CommandSpec, prefix = ''): CommandSpec {
   if (run === undefined) return parts;
   const checked = (context: CommandContext): void => {
     const from = context.reply.length;
-    if (spec.name === SLOW_CALL && (context as Runner).scripts.running) watcher?.scriptTakesLong();
+    const { scripts } = context as Runner;
+    if (scripts.running && spec.name === SLOW_CALL) watcher?.scriptTakesLong();
+    if (scripts.running && spec.name === FATAL_CALL) scripts.end(ERRORS.scriptKilled);
     watched(context, spec, () => run(context));
     checkReply(context, spec, fullName, from);
   };

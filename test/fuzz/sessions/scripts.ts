@@ -7,6 +7,8 @@ import type { Dice } from '../dice.ts';
 
 /** A script calls this command to use up its time slice: the fuzzer advances the clock (oracle.ts). */
 export const SLOW_CALL = 'time';
+/** A script that calls this command is killed, and so rolled back. */
+export const FATAL_CALL = 'echo';
 
 /** Arguments: a mode, then commands, each preceded by its word count. */
 const BODY = `
@@ -21,10 +23,23 @@ while args[at] do
   if mode == 'slow' then slow() slow() end
 end
 if mode == 'long' then for i = 1, 12 do slow() end end
+if mode == 'killed' then redis.call('${FATAL_CALL}', 'x') slow() end
 if mode == 'fail' then error('after its writes') end
 return last`;
 
-const MODES = ['call', 'call', 'pcall', 'pcall', 'pcall', 'pcall', 'pcall', 'resp3', 'fail'];
+const MODES = [
+  'call',
+  'call',
+  'pcall',
+  'pcall',
+  'pcall',
+  'pcall',
+  'pcall',
+  'resp3',
+  'fail',
+  'killed',
+  'killed',
+];
 const FLAGS = ['', 'no-writes', 'allow-oom', 'allow-cross-slot-keys', 'allow-stale,no-cluster'];
 const SCRIPTS = ['', '', '', ...FLAGS.map((flags) => `#!lua flags=${flags}\n`)].map(
   (shebang) => `${shebang}local args = ARGV${BODY}`,
