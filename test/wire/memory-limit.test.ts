@@ -253,6 +253,18 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
       expect(reply).toMatch(scale === 1 ? /^-ERR reply exceeds/ : /^-ERR value is out of range/);
     });
 
+    test(`x${scale} a script that writes in an endless loop is rolled back`, async () => {
+      const client = await logIn();
+      const keyCount = await client.call('DBSIZE');
+      const loop = "for i = 1, math.huge do redis.call('SET', 'endless:' .. i, ARGV[1]) end";
+      for (const script of [loop, `#!lua flags=allow-oom\n${loop}`]) {
+        expect(await client.call('EVAL', script, 0, 'v'.repeat(100 * scale))).toMatch(
+          /^-OOM Script ended and rolled back/,
+        );
+        expect(await client.call('DBSIZE')).toBe(keyCount);
+      }
+    });
+
     test(`x${scale} tracking many names of 1 kB invalidates the oldest`, async () => {
       const client = await logIn();
       await client.exchange([encode('HELLO', 3), encode('CLIENT', 'TRACKING', 'ON')]);
