@@ -13,6 +13,8 @@ import type { CommandContext } from './spec.ts';
 export interface CommandLimits {
   /** One argument or string. */
   readonly bulkBytes: number;
+  /** The name of a key that is created or grows. */
+  readonly keyBytes: number;
   /** One request, the queue of one transaction, or the keys that one connection watches. */
   readonly queryBufferBytes: number;
   /** One reply, or the intermediate result of one command. */

@@ -19,6 +19,7 @@ test('a default member has the same limits with and without a cgroup', () => {
   expect(options).toMatchObject({ memoryLimit: 512 * MIB, maxInFlightBytes: 16 * MIB });
   expect(budgetOf(options)).toEqual({
     valueBytes: 32 * MIB,
+    keyBytes: 128 * 1024,
     requestBytes: 33 * MIB,
     replyBytes: 48 * MIB,
     writeBytes: 40 * MIB,

@@ -33,6 +33,8 @@ const REQUEST_MARGIN_BYTES = MIB;
 export interface MemoryBudget {
   /** One argument or string. */
   readonly valueBytes: number;
+  /** The name of a key that is created or grows. Slot migration repeats it for each element of a collection. */
+  readonly keyBytes: number;
   /** One request, or the queue of one transaction. */
   readonly requestBytes: number;
   /** One reply, or the intermediate result of one command. */
@@ -131,6 +133,7 @@ export function budgetOf(
   const largest = Math.max(derived, valueBytes, requestBytes - REQUEST_MARGIN_BYTES);
   return {
     valueBytes,
+    keyBytes: Math.floor(largest / 256),
     requestBytes,
     replyBytes: Math.min(GIB, Math.floor(largest * 1.5)),
     writeBytes: Math.min(GIB, Math.floor(largest * 1.25)),

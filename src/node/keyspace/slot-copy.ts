@@ -19,7 +19,14 @@ import { EffectReader } from './effect-reader.ts';
 import { EFFECT, EffectWriter } from './effects.ts';
 import { ElementRecorder } from './element-recorder.ts';
 import type { PartCopy } from './part-copy.ts';
-import { ENCODING_TIMED, TYPE_HASH, TYPE_STRING, type ValueType } from './record.ts';
+import {
+  ENCODING_TIMED,
+  TYPE_HASH,
+  TYPE_LIST,
+  TYPE_STREAM,
+  TYPE_STRING,
+  type ValueType,
+} from './record.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { Store } from './store.ts';
 import { DECLARATIONS } from './types/declarations.ts';
@@ -28,6 +35,8 @@ import { DECLARATIONS } from './types/declarations.ts';
 const FOUND_AT_ONCE = 64;
 /** A longer string is copied in parts. */
 const LONG_STRING = 128 * 1024;
+/** A packed list or stream with a longer key is copied in parts too: each of up to 2,000 elements repeats the key. */
+const LONG_KEY = 256;
 /** A value that had to be begun anew so often does not get through while it changes. */
 const MOST_BEGINNINGS = 3;
 const NOTHING = new Uint8Array(0);
@@ -324,6 +333,7 @@ function isTimed({ type, encoding }: RecordReader): boolean {
   return type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
 }
 
-function isLarge({ type, value, isLarge: isMany }: RecordReader): boolean {
+function isLarge({ type, key, value, isLarge: isMany }: RecordReader): boolean {
+  if ((type === TYPE_LIST || type === TYPE_STREAM) && key.length > LONG_KEY) return true;
   return type === TYPE_STRING ? value.length > LONG_STRING : isMany;
 }

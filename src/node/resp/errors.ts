@@ -437,6 +437,8 @@ export const MEMORY_ERRORS = {
     `ERR string exceeds maximum allowed size (${limit} bytes on a member of this size); split the value or give the member more memory`,
   argument: (limit: number): string =>
     `ERR Protocol error: invalid bulk length: the limit is ${limit} bytes on a member of this size; split the value or give the member more memory`,
+  keyName: (limit: number): string =>
+    `ERR key name exceeds the limit of ${limit} bytes on a member of this size; use a shorter name or give the member more memory`,
   reply: (limit: number): string =>
     `ERR reply exceeds the limit of ${limit} bytes; read the data in parts or give the member more memory`,
   write: (limit: number): string =>

@@ -5,9 +5,10 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import {
   CROSS_SLOT,
+  growsLongKey,
   growsMemory,
   keyBytesInEffects,
   namesKeptKey,
@@ -86,6 +87,8 @@ export function admitKnown(
     refuse(session, host, entry, ERRORS.olderMembers);
   } else if (growsMemory(entry, transaction) && host.outOfMemory) {
     refuse(session, host, entry, host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory);
+  } else if (growsLongKey(entry, args, host.limits.keyBytes)) {
+    refuse(session, host, entry, MEMORY_ERRORS.keyName(host.limits.keyBytes));
   } else if (keyBytesInEffects(entry, args) > host.limits.queryBufferBytes) {
     refuse(session, host, entry, ERRORS.tooManyForKey);
   } else if (session.inSubscribedMode && !entry.inSubscribedMode) {

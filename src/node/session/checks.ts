@@ -131,6 +131,23 @@ export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Argume
   return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;
 }
 
+/**
+ * Would the command create or grow a key whose name is longer than `mostBytes`? Such a key may exist, because limits
+ * differ between members and versions. It can still be read, shrunk, renamed and deleted.
+ */
+export function growsLongKey(entry: CommandEntry, args: Arguments, mostBytes: number): boolean {
+  const { isWrite, denyOom, keyAt } = entry;
+  if (!isWrite || (keyAt > 0 ? args.length(keyAt) : args.totalBytes) <= mostBytes) return false;
+  extractKeys(entry.spec, args, keyPositions);
+  for (let k = 0; k < keyPositions.count; k++) {
+    if (args.length(keyPositions.positions[k]) <= mostBytes) continue;
+    const { flags } = keyPositions.specs[k];
+    if (flags.includes('insert') || flags.includes('OW')) return true;
+    if (denyOom && flags.includes('update')) return true;
+  }
+  return false;
+}
+
 /** Would the command, or what EXEC is to run, take memory? */
 export function growsMemory(entry: CommandEntry, transaction: Transaction): boolean {
   if (entry.isExec) return transaction.entries.some((queued) => queued.denyOom);

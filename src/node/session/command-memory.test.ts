@@ -82,3 +82,55 @@ test('a transaction that has written and whose reply is too large ends its conne
   expect([client.send('EXEC'), client.connection.state]).toEqual(['', 'destroyed']);
   expect(host.connect().send('EXISTS', 'small')).toBe(':0\r\n');
 });
+
+/** A list and a set whose names were accepted before the limit was lowered. */
+function startWithLongKeys(): { host: TestHost; send: (line: string) => string } {
+  const host = new TestHost();
+  host.clusterMode = false;
+  const client = host.connect();
+  const send = (line: string): string =>
+    client.send(...line.replaceAll('<long>', LONG_KEY).split(' '));
+  for (const line of ['RPUSH <long>l a b', 'SADD <long>s a b', 'RPUSH l a', 'SADD s a']) send(line);
+  host.limits = { ...host.limits, keyBytes: LONG_KEY.length };
+  return { host, send };
+}
+
+test.each([
+  'RPUSH <long>l c',
+  'LINSERT <long>l BEFORE a c',
+  'SET <long>n v',
+  'MSET a 1 <long>n 2',
+  'HSET <long>n f v',
+  'ZADD <long>n 1 m',
+  'GEOADD <long>n 1 1 m',
+  'XADD <long>n * f v',
+  'XGROUP CREATE <long>n g 0 MKSTREAM',
+  'RENAME l <long>n',
+  'RENAMENX l <long>n',
+  'COPY l <long>n',
+  'SMOVE s <long>n a',
+  'BLMOVE l <long>n LEFT LEFT 0',
+  'SUNIONSTORE <long>n s',
+  'SORT l ALPHA STORE <long>n',
+  "EVAL return(redis.call('RPUSH',KEYS[1],1)) 1 <long>n",
+])('%s is refused because the key name is too long', (line) => {
+  const { host, send } = startWithLongKeys();
+  const digest = host.keyspace.digest();
+  expect(send(line)).toMatch(/^-ERR key name exceeds the limit of 20480 bytes/);
+  expect(host.keyspace.digest()).toBe(digest);
+});
+
+test.each([
+  ['RPUSH <long> a', ':1'],
+  ['MSET a <long><long> b 1', '+OK'],
+  ['LLEN <long>l', ':2'],
+  ['LPOP <long>l', '$1\r\na'],
+  ['SREM <long>s a', ':1'],
+  ['EXPIRE <long>l 100', ':1'],
+  ['LMOVE <long>l l LEFT LEFT', '$1\r\na'],
+  ['SUNIONSTORE new <long>s', ':2'],
+  ['RENAME <long>l new', '+OK'],
+  ['DEL <long>l <long>s', ':2'],
+])('%s is allowed despite the limit on key names', (line, reply) => {
+  expect(startWithLongKeys().send(line)).toBe(`${reply}\r\n`);
+});

@@ -22,6 +22,7 @@ import { ReplyWriter } from '#node/resp/reply.ts';
 import {
   CROSS_SLOT,
   errorCode,
+  growsLongKey,
   keyBytesInEffects,
   namesKeptKey,
   NO_SLOT,
@@ -460,9 +461,9 @@ export class ScriptRunner implements LuaHost {
     const why = session.user.unrestricted ? null : whyDenied(session, entry, args);
     if (why !== null) return ERRORS.deniedToScript(why);
     if (entry.formatLevel > this.#host.formatLevel) return ERRORS.olderMembers;
-    if (keyBytesInEffects(entry, args) > this.#host.limits.queryBufferBytes) {
-      return ERRORS.tooManyForKey;
-    }
+    const { keyBytes, queryBufferBytes } = this.#host.limits;
+    if (growsLongKey(entry, args, keyBytes)) return MEMORY_ERRORS.keyName(keyBytes);
+    if (keyBytesInEffects(entry, args) > queryBufferBytes) return ERRORS.tooManyForKey;
     const tooLarge = refusalOfSize(args, this.#host.limits);
     if (tooLarge !== null) return tooLarge;
     const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;

@@ -87,9 +87,10 @@ export function memberBudget(limits: MemberLimits, settings: ServerSettings): Me
 }
 
 export function commandLimitsOf(budget: MemoryBudget): CommandLimits {
-  const { valueBytes, requestBytes, replyBytes, writeBytes, overshootBytes } = budget;
+  const { valueBytes, keyBytes, requestBytes, replyBytes, writeBytes, overshootBytes } = budget;
   return {
     bulkBytes: valueBytes,
+    keyBytes,
     queryBufferBytes: requestBytes,
     replyBytes,
     writeBytes,

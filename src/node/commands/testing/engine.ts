@@ -38,6 +38,7 @@ export class Engine {
   /** Those of a large member. */
   limits: CommandLimits = {
     bulkBytes: 512 << 20,
+    keyBytes: 512 << 20,
     queryBufferBytes: 1 << 30,
     replyBytes: 1 << 30,
     writeBytes: 1 << 30,

@@ -157,6 +157,7 @@ export class TestHost implements SessionHost {
   readonly sessions = new Map<number, Session>();
   limits: SessionHost['limits'] = {
     bulkBytes: 512 << 20,
+    keyBytes: 512 << 20,
     queryBufferBytes: 1 << 20,
     replyBytes: 1 << 30,
     writeBytes: 1 << 30,
