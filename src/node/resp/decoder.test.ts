@@ -321,3 +321,18 @@ test('limits that change hold for commands that were read ahead', () => {
   decoder.setLimits(DEFAULT_DECODER_LIMITS, false);
   expect(decoder.next()).toBe('error');
 });
+
+test('options that follow a large value do not double its buffer', () => {
+  const [valueBytes, readBytes] = [3_000_000, 64 * 1024];
+  const request = fromLatin1(
+    `*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$${valueBytes}\r\n${'v'.repeat(valueBytes)}\r\n$2\r\nNX\r\n`,
+  );
+  const decoder = new RequestDecoder();
+  decoder.setLimits(DEFAULT_DECODER_LIMITS, true);
+  for (let at = 0; at < request.length; at += readBytes) {
+    decoder.feed(request, at, Math.min(request.length, at + readBytes));
+    decoder.next();
+  }
+  expect(decoder.args.latin1(3)).toBe('NX');
+  expect(decoder.memoryBytes).toBeLessThan(1.1 * valueBytes);
+});

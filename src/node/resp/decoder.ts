@@ -40,6 +40,8 @@ export const DEFAULT_DECODER_LIMITS: DecoderLimits = {
 const LINE_BYTES = 64 * 1024;
 /** Each argument counts this much toward the request limit besides its bytes: it takes memory even if it is empty. */
 const ARGUMENT_BYTES = 16;
+/** Room after a large argument for the rest of the read that ends it. Without it, `EX 60` would double the buffer. */
+const TRAILING_BYTES = 64 * 1024;
 const UNAUTHENTICATED_ARGUMENTS = 10;
 const UNAUTHENTICATED_BULK_BYTES = 16384;
 
@@ -475,7 +477,8 @@ export class RequestDecoder {
     const start = this.#commandStart;
     let target = this.#own;
     if (need > this.#own.length) {
-      const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2;
+      const trailing = this.#bulkLength > QUICK_BULK_BYTES ? TRAILING_BYTES : 0;
+      const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2 + trailing;
       let capacity = Math.max(need, Math.min(this.#own.length * 2, this.#limits.requestBytes));
       if (need <= wanted) capacity = Math.min(capacity, wanted);
       target = new Uint8Array(capacity);
