@@ -5,6 +5,9 @@
  * buffers grow by tens of MiB before it collects them. So the member requests a collection when its resident memory
  * is close to the limit and has grown since the last one.
  *
+ * Buffers also become garbage without any growth, when their connections close, and V8 may never collect them on a
+ * quiet member. So while little memory is free, the member also collects at growing intervals.
+ *
  * The young generation is never collected away: under load it grows to 64 MiB. On a small member it is stopped earlier.
  */
 import { totalmem } from 'node:os';
@@ -14,8 +17,13 @@ import { runInNewContext } from 'node:vm';
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
 const MARGIN_BYTES = 128 * MIB;
-/** The growth that justifies another collection. */
+/** The growth that justifies another collection. It is less if the free memory would not last for it. */
 const GROWTH_BYTES = 24 * MIB;
+const LEAST_GROWTH_BYTES = 8 * MIB;
+/** With less than this part of the cgroup's limit free, collections are repeated without growth. */
+const SCARCE_FRACTION = 0.2;
+const FIRST_REPEAT_MS = 1000;
+const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
 const SMALL_MEMBER_BYTES = 1024 * MIB;
 const SMALL_YOUNG_BYTES = 12 * MIB;
@@ -34,10 +42,14 @@ export class GarbageWatch {
   /** The resident size when the young generation was last measured, or the lowest since then. */
   #measuredAtBytes = 0;
   #checkedAtMs = 0;
+  #collectedAtMs = 0;
+  #repeatAfterMs = FIRST_REPEAT_MS;
   #limitsYoungGeneration: boolean;
+  readonly #collect: () => void;
 
   /** @param memoryLimitBytes 0 for no limit. */
-  constructor(memoryLimitBytes: number) {
+  constructor(memoryLimitBytes: number, collect: () => void = collectGarbage) {
+    this.#collect = collect;
     const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;
     this.#limitsYoungGeneration = limit < SMALL_MEMBER_BYTES;
     this.#thresholdBytes = Math.max(limit - MARGIN_BYTES, limit * 0.75);
@@ -55,8 +67,16 @@ export class GarbageWatch {
     }
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
-    if (residentBytes < Math.max(this.#thresholdBytes, this.#lowestBytes + GROWTH_BYTES)) return;
-    collectGarbage();
+    if (residentBytes < this.#thresholdBytes) return;
+    const growthBytes = Math.max(LEAST_GROWTH_BYTES, Math.min(GROWTH_BYTES, this.freeBytes / 2));
+    const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
+    const isScarce = this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
+    if (!hasGrown && !(isScarce && nowMs - this.#collectedAtMs >= this.#repeatAfterMs)) return;
+    this.#collect();
+    this.#collectedAtMs = nowMs;
+    this.#repeatAfterMs = hasGrown
+      ? FIRST_REPEAT_MS
+      : Math.min(LONGEST_REPEAT_MS, 2 * this.#repeatAfterMs);
     this.#lowestBytes = process.memoryUsage.rss();
   }
 
