@@ -117,6 +117,7 @@ const ROOMS: Record<string, Room> = {
     may: ['#node/session/host.ts', '#node/garbage-watch.ts', 'node:', 'pino'],
   },
   'src/node/garbage-watch.ts': { pure: false, may: ['node:'] },
+  'src/node/garbage-watch.test.ts': { pure: false, may: ['#node/garbage-watch.ts'] },
   'src/node/loop.ts': { pure: false, may: ['#base', '#node/shard'] },
   'src/node/neighbours.ts': { pure: false, may: ['#base', '#node', 'node:', 'pino'] },
   'src/node/seed.ts': { pure: false, may: ['#base', '#node', 'node:'] },

@@ -87,7 +87,7 @@ export function admitKnown(
     refuse(session, host, entry, ERRORS.olderMembers);
   } else if (growsMemory(entry, transaction) && host.outOfMemory) {
     refuse(session, host, entry, host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory);
-  } else if (growsLongKey(entry, args, host.limits.keyBytes)) {
+  } else if (growsLongKey(entry, args, host.limits)) {
     refuse(session, host, entry, MEMORY_ERRORS.keyName(host.limits.keyBytes));
   } else if (keyBytesInEffects(entry, args) > host.limits.queryBufferBytes) {
     refuse(session, host, entry, ERRORS.tooManyForKey);

@@ -1,6 +1,7 @@
 /** The parts of checking a command that need no state of the connection. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { AdmittedKeys } from '#node/keyspace/admitted-keys.ts';
 import { hasPrefix } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -132,15 +133,16 @@ export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Argume
 }
 
 /**
- * Would the command create or grow a key whose name is longer than `mostBytes`? Such a key may exist, because limits
+ * Would the command create or grow a key whose name is longer than the limit? Such a key may exist, because limits
  * differ between members and versions. It can still be read, shrunk, renamed and deleted.
  */
-export function growsLongKey(entry: CommandEntry, args: Arguments, mostBytes: number): boolean {
+export function growsLongKey(entry: CommandEntry, args: Arguments, limits: CommandLimits): boolean {
   const { isWrite, denyOom, keyAt } = entry;
-  if (!isWrite || (keyAt > 0 ? args.length(keyAt) : args.totalBytes) <= mostBytes) return false;
+  if (!isWrite || (keyAt > 0 ? args.length(keyAt) : args.totalBytes) <= limits.keyBytes)
+    return false;
   extractKeys(entry.spec, args, keyPositions);
   for (let k = 0; k < keyPositions.count; k++) {
-    if (args.length(keyPositions.positions[k]) <= mostBytes) continue;
+    if (args.length(keyPositions.positions[k]) <= limits.keyBytes) continue;
     const { flags } = keyPositions.specs[k];
     if (flags.includes('insert') || flags.includes('OW')) return true;
     if (denyOom && flags.includes('update')) return true;

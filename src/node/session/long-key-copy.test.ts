@@ -1,4 +1,4 @@
-/** Slot migration repeats the key for each element, so a small collection with a long name must not be one huge step. */
+/** Slot migration repeats the key for each element, so it must copy a collection with a long name in small steps. */
 import { expect, test } from 'vitest';
 import { ByteWriter } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';

@@ -461,9 +461,9 @@ export class ScriptRunner implements LuaHost {
     const why = session.user.unrestricted ? null : whyDenied(session, entry, args);
     if (why !== null) return ERRORS.deniedToScript(why);
     if (entry.formatLevel > this.#host.formatLevel) return ERRORS.olderMembers;
-    const { keyBytes, queryBufferBytes } = this.#host.limits;
-    if (growsLongKey(entry, args, keyBytes)) return MEMORY_ERRORS.keyName(keyBytes);
-    if (keyBytesInEffects(entry, args) > queryBufferBytes) return ERRORS.tooManyForKey;
+    const { limits } = this.#host;
+    if (growsLongKey(entry, args, limits)) return MEMORY_ERRORS.keyName(limits.keyBytes);
+    if (keyBytesInEffects(entry, args) > limits.queryBufferBytes) return ERRORS.tooManyForKey;
     const tooLarge = refusalOfSize(args, this.#host.limits);
     if (tooLarge !== null) return tooLarge;
     const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
