@@ -277,27 +277,20 @@ export class Runner implements CommandContext {
 
   /** Calls the command's function and counts it. */
   #call(session: Session, entry: CommandEntry): void {
-    const { statistics, clock, monitors } = this.#host;
+    const { statistics, monitors } = this.#host;
     const { reply } = this;
     const from = reply.length;
     if (monitors.any && entry.callsOthers) monitors.show(session, entry, this.args, false);
     const slow = this.#slowCommands;
     const long = entry.mayTakeLong || this.args.count > MANY_ARGUMENTS;
     const weight = statistics.begin(entry.id, long || slow.timesAll);
-    const startMs = weight > 0 ? clock.monotonicMs() : 0;
     const { run } = entry;
     invariant(run !== undefined, 'only commands that can run are looked up');
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
-    this.#runOnKeys(session, entry, run);
+    if (weight > 0) this.#runTimed(session, entry, run, weight);
+    else this.#runOnKeys(session, entry, run);
     this.#entry = null;
-    if (weight > 0) {
-      const tookMs = clock.monotonicMs() - startMs;
-      statistics.observe(entry.id, tookMs, weight);
-      if (tookMs >= slow.leastMs && session.blockedCommand === null) {
-        slow.note(entry, this.args, session, tookMs, clock.wallMs());
-      }
-    }
     if (monitors.any && !entry.callsOthers) {
       monitors.show(session, entry, this.args, this.scripts.running);
     }
@@ -305,6 +298,24 @@ export class Runner implements CommandContext {
       this.#host.caches.ran(session, session.tracking, entry, this.args);
     }
     this.countIfError(entry, from);
+  }
+
+  /** Apart from {@link #call}, where V8 has no inlining budget left for the clock and would box its readings. */
+  #runTimed(
+    session: Session,
+    entry: CommandEntry,
+    run: (context: CommandContext) => void,
+    weight: number,
+  ): void {
+    const { statistics, clock } = this.#host;
+    const slow = this.#slowCommands;
+    const startMs = clock.monotonicMs();
+    this.#runOnKeys(session, entry, run);
+    const tookMs = clock.monotonicMs() - startMs;
+    statistics.observe(entry.id, tookMs, weight);
+    if (tookMs >= slow.leastMs && session.blockedCommand === null) {
+      slow.note(entry, this.args, session, tookMs, clock.wallMs());
+    }
   }
 
   /**
