@@ -11,7 +11,7 @@
 import { latin1 } from '#base/bytes.ts';
 import { InvariantError } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { KEY_WRITE } from '#node/acl/selector.ts';
+import { KEY_READ, KEY_WRITE } from '#node/acl/selector.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { admittedCommands } from '#node/commands/table.ts';
@@ -147,7 +147,9 @@ function checkChange(now: Running, key: Uint8Array): string | null {
   // PFCOUNT caches its result in the value
   if (flags.includes('may_replicate')) return null;
   if (!flags.includes('write')) return 'only a writing command changes a key';
-  if (!mayAccess(now, key, KEY_WRITE)) return 'the user may write the key';
+  // as in Redis, read permission is enough to consume a stream as a member of a group
+  const access = now.spec.name === 'xreadgroup' ? KEY_READ : KEY_WRITE;
+  if (!mayAccess(now, key, access)) return 'the user may write the key';
   const { host } = watcher?.memberOf(now.context.keyspace) ?? {};
   return host?.holdsWrites(tableOf(key, 0, key.length)) ? 'no key changes in a held slot' : null;
 }
