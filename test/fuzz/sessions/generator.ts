@@ -95,10 +95,17 @@ export class Generator {
     const options = docs.filter((doc) => tokensOf([doc]).length > 0);
     const option = (): string[] =>
       this.#words(dice.pick(options.length > 0 ? options : docs), group, 1);
+    const repeat = (): void => {
+      let doc = dice.pick(options.length > 0 ? options : docs);
+      if (doc.type === 'oneof' && doc.token === undefined) doc = dice.pick(doc.arguments ?? []);
+      parts.push(this.#words(doc, group, 1), this.#words(doc, group, 1));
+    };
     const replace = (word: string): unknown => part.splice(dice.below(part.length + 1), 1, word);
     dice.pick([
       () => parts.push(option()),
-      () => parts.push(option()),
+      repeat,
+      repeat,
+      repeat,
       () => parts.splice(at, 0, option()),
       () => parts.push(...parts.splice(at, 1)),
       () => parts.splice(at, 1),

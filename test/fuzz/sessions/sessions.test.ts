@@ -36,7 +36,7 @@ test.each([
   ['first-store-checked', /in \["georadius/],
   ['compile-in-paused-interpreter', /a script is paused/],
 ])('the planted bug %s is found', TIMEOUT, (mutant, failure) => {
-  const { status, output } = fuzz('--seed', '1', '--mutant', mutant);
+  const { status, output } = fuzz('--seed', '1', '--mutant', mutant, '--commands', '3000000');
   expect(output).toMatch(failure);
   expect(status).toBe(1);
 });
