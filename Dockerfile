@@ -12,6 +12,7 @@ WORKDIR /holdfast
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY rolldown.config.ts tsconfig.json ./
+COPY tools ./tools
 COPY src ./src
 RUN npm run build
 

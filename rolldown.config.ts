@@ -5,25 +5,36 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BuildOptions, Plugin } from 'rolldown';
-import { withConstantFunctions } from './src/build/constant-functions.ts';
-import { withPlainFields } from './src/build/plain-fields.ts';
+import { withConstantFunctions } from './tools/build/constant-functions.ts';
+import { pathPattern, requireModules } from './tools/build/hot-modules.ts';
+import { withPlainFields } from './tools/build/plain-fields.ts';
 
 /** Shares no file with others: what comes from another module is looked up at each use, and is no constant to V8. */
 const MEMBER = 'node/main';
 
-/** What each command goes through. */
-const HOT_ROOMS =
-  /\/src\/(?:base|node\/(?:commands|data|keyspace|lua|raft|resp|session|shard|snapshot))\/.*\.ts$/;
+/** The modules that every command passes through. Their classes get plain fields. */
+const HOT_MODULES = [
+  'base',
+  'node/commands',
+  'node/data',
+  'node/keyspace',
+  'node/lua',
+  'node/raft',
+  'node/resp',
+  'node/session',
+  'node/shard',
+  'node/snapshot',
+];
 
 /** Files that keep their place, because something finds them or their neighbours by it. */
 const PROGRAMS = [
   'backup/main',
   'cli/main',
   'node/admin/probe-worker',
-  'node/porters/porter-worker',
-  'node/pulse/pulse-worker',
+  'node/io-threads/io-worker',
+  'node/heartbeat/heartbeat-worker',
   'operator/main',
-  'operator/local/exit-with-parent',
+  'local/exit-with-parent',
 ];
 
 /** Must run before a package is loaded: a file of its own does, while what stands in the same file runs after it. */
@@ -37,6 +48,7 @@ const PACKAGE = {
   type: 'module',
   imports: {
     '#backup/*.ts': './backup/*.js',
+    '#local/*.ts': './local/*.js',
     '#node/*.ts': './node/*.js',
     '#node/*.wasm': './node/*.wasm',
     '#operator/*.ts': './operator/*.js',
@@ -61,7 +73,7 @@ const narrowText: Plugin = {
 const plainFields: Plugin = {
   name: 'plain fields',
   transform: {
-    filter: { id: HOT_ROOMS, code: /\bclass\b/ },
+    filter: { id: pathPattern(HOT_MODULES), code: /\bclass\b/ },
     handler: (code, id) => withPlainFields(id, code),
   },
 };
@@ -101,7 +113,7 @@ export function buildsInto(dir: string): BuildOptions[] {
     {
       ...of([MEMBER]),
       output: { dir, comments: false },
-      plugins: [plainFields, constantFunctions, narrowText],
+      plugins: [requireModules(HOT_MODULES), plainFields, constantFunctions, narrowText],
     },
   ];
 }

@@ -9,7 +9,7 @@ const WITH_PROGRAMS = [
   'test/**/*.test.ts',
   'bench/**/*.test.ts',
   'src/cli/**/*.test.ts',
-  'src/operator/local/**/*.test.ts',
+  'src/local/**/*.test.ts',
 ];
 
 export default defineConfig({
@@ -27,7 +27,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'code',
-          include: ['src/**/*.test.ts'],
+          include: ['src/**/*.test.ts', 'tools/**/*.test.ts'],
           exclude: [...configDefaults.exclude, ...WITH_PROGRAMS],
           isolate: false,
           maxWorkers: '100%',

@@ -4,7 +4,7 @@
  * at a time.
  */
 import { connect, type Socket } from 'node:net';
-import type { Endpoint } from '#operator/local/cluster.ts';
+import type { Endpoint } from '#local/cluster.ts';
 
 const AGAIN_AFTER_MS = 5;
 const ANSWER_WITHIN_MS = 1000;

@@ -1,5 +1,5 @@
 /** A writer for each key and a few readers, at full speed, that note when what was acknowledged. */
-import type { Endpoint } from '#operator/local/cluster.ts';
+import type { Endpoint } from '#local/cluster.ts';
 import { Seeker } from './seeker.ts';
 
 const WRITERS = 16;

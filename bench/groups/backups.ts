@@ -7,14 +7,14 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Access, ClusterAccess, Report, Task } from '#backup/catalogue/task.ts';
+import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
 import { benchDefinition, holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import type { Server } from '#bench/servers/server.ts';
-import { LocalCluster } from '#operator/local/cluster.ts';
+import { LocalCluster } from '#local/cluster.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const KEYS = 5_000_000;

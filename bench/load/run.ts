@@ -15,7 +15,7 @@ const GENERATOR = join(import.meta.dirname, 'generator-process.ts');
 const PROBE = join(import.meta.dirname, 'probe-process.ts');
 const SUBSCRIBERS = join(import.meta.dirname, 'subscribers-process.ts');
 const WAITERS = join(import.meta.dirname, 'waiters-process.ts');
-const CROWD = join(import.meta.dirname, 'crowd-process.ts');
+const CROWD = join(import.meta.dirname, 'connection-storm-process.ts');
 const READER = join(import.meta.dirname, 'reader-process.ts');
 /** Of what is not bounded in time by itself: a fill of many keys, a soak. */
 const LONGEST_MS = 24 * 3_600_000;

@@ -28,7 +28,7 @@ test('self time of a function is that of all its places in the tree, without idl
 test('rooms are what the path says', () => {
   expect(byRoom(PROFILE)[0]).toEqual({ name: '#node/keyspace', part: 0.6 });
   expect(roomOf('file:///x/src/base/bytes.ts', 'f')).toBe('#base');
-  expect(roomOf('file:///x/src/node/node.ts', 'f')).toBe('#node/node.ts');
+  expect(roomOf('file:///x/src/node/server/node.ts', 'f')).toBe('#node/server');
   expect(roomOf('node:net', 'f')).toBe("Node's own JavaScript");
   expect(roomOf('', 'set')).toBe('built-in functions');
 });

@@ -1,9 +1,9 @@
 /** Our own servers: one shard as processes of local mode, with memory that is not the limit. */
 import { readFileSync } from 'node:fs';
 import type { Options } from '#node/config/options.ts';
-import { LocalCluster } from '#operator/local/cluster.ts';
-import { type ClusterDefinition, defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 
 export interface HoldfastServer extends Server {

@@ -1,6 +1,6 @@
 /** What a shard asks of its keyspace beyond reading and writing, for the stall benchmark. */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { WalkVisitor } from '#node/keyspace/walk-visitor.ts';
+import type { WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 
 const EXPIRED_PER_TURN = 200;
 const FREED_PER_TURN = 256;

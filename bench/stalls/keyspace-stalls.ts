@@ -7,7 +7,7 @@ import type { KeyspaceStalls } from './keyspace-process.ts';
 const PROCESS = join(import.meta.dirname, 'keyspace-process.ts');
 const LONGEST_MS = 3_600_000;
 
-/** As a data member is started: see #operator/local/member-arguments.ts. */
+/** As a data member is started: see #local/member-arguments.ts. */
 const V8_OPTIONS = ['--max-old-space-size=12000'];
 
 export async function keyspaceStalls(

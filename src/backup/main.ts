@@ -1,10 +1,10 @@
 /**
- * The program of a courier: a file with a task in, lines of JSON out (catalogue/task.ts). Exit status 1: it could not
+ * The program of a courier: a file with a task in, lines of JSON out (catalog/task.ts). Exit status 1: it could not
  * be done; 2: there is no task.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import type { Report, Task } from './catalogue/task.ts';
-import { run } from './courier/errand.ts';
+import type { Report, Task } from './catalog/task.ts';
+import { run } from './job/run-task.ts';
 
 /** Where Kubernetes looks for a container's last words. */
 const LAST_WORDS = '/dev/termination-log';

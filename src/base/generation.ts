@@ -1,6 +1,7 @@
 /**
  * Generation: a shard that lost its majority for good goes on, by a person's order, with one member that is left
- * (`#node/shard/generations.ts`). From then on it is of a new generation, and what the others had says nothing any
+ * (`#node/shard/replication/generations.ts`). From then on it is of a new generation, and what the others had says
+ * nothing any
  * more.
  *
  * Terms of Raft, and numbers of moves, say of which generation they are: each has a range of its own, so whatever is

@@ -1,23 +1,23 @@
 /** The words of the command line: every verb, and what `holdfast VERB …` means by it. */
 import { parseArgs } from 'node:util';
-import { applyNow } from './apply-now.ts';
-import { backup } from './backup.ts';
+import { applyNow } from './commands/apply-now.ts';
+import { backup } from './commands/backup.ts';
 import { completion } from './complete.ts';
-import { connect } from './connect.ts';
-import { failover } from './failover.ts';
+import { connect } from './commands/connect.ts';
+import { failover } from './commands/failover.ts';
 import { KUBE_HELP } from './kube.ts';
-import { local } from './local.ts';
-import { backups, exportRdb } from './local-backups.ts';
-import { logs } from './logs.ts';
-import { quickstart } from './quickstart.ts';
-import { rebuild } from './rebuild.ts';
-import { report } from './report.ts';
-import { restart } from './restart.ts';
-import { restore } from './restore.ts';
-import { recover } from './recover.ts';
-import { status } from './status.ts';
-import { top } from './top.ts';
-import { users } from './users.ts';
+import { local } from './commands/local.ts';
+import { backups, exportRdb } from './commands/local-backups.ts';
+import { logs } from './commands/logs.ts';
+import { quickstart } from './commands/quickstart.ts';
+import { rebuild } from './commands/rebuild.ts';
+import { report } from './commands/report.ts';
+import { restart } from './commands/restart.ts';
+import { restore } from './commands/restore.ts';
+import { recover } from './commands/recover.ts';
+import { status } from './commands/status.ts';
+import { top } from './commands/top.ts';
+import { users } from './commands/users.ts';
 import { type GivenOptions, optionsOf, programName, UsageError, type Verb } from './verb.ts';
 
 export const VERBS: ReadonlyMap<string, Verb> = new Map([

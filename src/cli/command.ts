@@ -3,11 +3,11 @@
  * of it stands in status.commands.
  */
 import { createInterface } from 'node:readline/promises';
-import { PATCH } from '#operator/kube/client.ts';
-import { pathOf } from '#operator/kube/kinds.ts';
-import { fieldAt, listAt, numberAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import type { COMMANDS } from '#operator/resources/names.ts';
+import { PATCH } from '#kube/client.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fieldAt, listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { COMMANDS } from '#api/names.ts';
 import { findCluster, type Kube, wantsJson, writeJson } from './kube.ts';
 import { seconds } from './terminal.ts';
 import { EXIT, type GivenOptions, programName, UsageError, VerbError } from './verb.ts';

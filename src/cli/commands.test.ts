@@ -1,9 +1,9 @@
 /** Verbs that change something: they ask before, tell the operator, and wait for the end. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { applyNow } from './apply-now.ts';
-import { failover } from './failover.ts';
-import { rebuild } from './rebuild.ts';
-import { restart } from './restart.ts';
+import { applyNow } from './commands/apply-now.ts';
+import { failover } from './commands/failover.ts';
+import { rebuild } from './commands/rebuild.ts';
+import { restart } from './commands/restart.ts';
 import { CLUSTERS, Kubernetes } from './testing/kubernetes.ts';
 
 let kube: Kubernetes;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { complete, completion } from './complete.ts';
-import { failover } from './failover.ts';
-import { local } from './local.ts';
+import { failover } from './commands/failover.ts';
+import { local } from './commands/local.ts';
 import { Kubernetes } from './testing/kubernetes.ts';
 
 const VERBS = new Map([

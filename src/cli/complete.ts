@@ -4,7 +4,7 @@
  * and at last `:4`, or `:0` where files may follow.
  */
 import { parseArgs } from 'node:util';
-import { listAt, stringAt } from '#operator/kube/object.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 import { clustersIn, withKube } from './kube.ts';
 import { type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
 import { whyNotRestorable } from './words/progress.ts';

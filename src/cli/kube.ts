@@ -3,15 +3,9 @@
  * in words. The client's package is large, so it is loaded only by who needs it.
  */
 import type { ParseArgsOptionsConfig } from 'node:util';
-import type { KubeClient } from '#operator/kube/client.ts';
-import {
-  ApiError,
-  DeadlineError,
-  errorMessage,
-  isConflict,
-  isNotFound,
-} from '#operator/kube/errors.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import type { KubeClient } from '#kube/client.ts';
+import { ApiError, DeadlineError, errorMessage, isConflict, isNotFound } from '#kube/errors.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { EXIT, type GivenOptions, UsageError, VerbError } from './verb.ts';
 import { refusalText } from './words/refusal.ts';
 
@@ -41,8 +35,8 @@ export async function withKube(
   options: GivenOptions,
   work: (kube: Kube) => Promise<void>,
 ): Promise<void> {
-  const { chooseCluster, KubeConfigError } = await import('#operator/kube/kubeconfig.ts');
-  const { KubeClient } = await import('#operator/kube/client.ts');
+  const { chooseCluster, KubeConfigError } = await import('#kube/kubeconfig.ts');
+  const { KubeClient } = await import('#kube/client.ts');
   let server = 'the API server';
   let client: KubeClient | null = null;
   try {

@@ -1,9 +1,9 @@
 /** Verbs that only look: users, top, logs. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { logs } from './logs.ts';
+import { logs } from './commands/logs.ts';
 import { CLUSTERS, Kubernetes, withCondition } from './testing/kubernetes.ts';
-import { top } from './top.ts';
-import { users } from './users.ts';
+import { top } from './commands/top.ts';
+import { users } from './commands/users.ts';
 
 const OURS = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 let kube: Kubernetes;

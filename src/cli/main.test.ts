@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { choosePorts } from '#operator/local/ports.ts';
+import { choosePorts } from '#local/ports.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 

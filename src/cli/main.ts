@@ -1,10 +1,10 @@
 /** The command line, `holdfast VERB …`: finds the verb, runs it, and says what was wrong in words and as exit code. */
 import { readFileSync } from 'node:fs';
-import { LocalClusterError } from '#operator/local/cluster.ts';
-import { DamagedFileError } from '#operator/local/files.ts';
-import { ManifestError } from '#operator/local/manifest.ts';
-import { PortError } from '#operator/local/ports.ts';
-import { BackupError } from './local-backups.ts';
+import { LocalClusterError } from '#local/cluster.ts';
+import { DamagedFileError } from '#local/files.ts';
+import { ManifestError } from '#local/manifest/manifest.ts';
+import { PortError } from '#local/ports.ts';
+import { BackupError } from './commands/local-backups.ts';
 import { readCommandLine, usage, VERBS } from './command-line.ts';
 import { complete } from './complete.ts';
 import { UsageError, VerbError } from './verb.ts';

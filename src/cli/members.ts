@@ -1,8 +1,8 @@
 /** The members of a cluster as Kubernetes has them: their pods, and the figures that they serve to Prometheus. */
-import { pathOf } from '#operator/kube/kinds.ts';
-import { fieldAt, listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { APP_NAME, LABELS, METRICS_PORT } from '#operator/resources/names.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fieldAt, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
 import { ifAllowed, type Kube } from './kube.ts';
 import { figuresOf, type MemberFigures } from './words/metrics.ts';
 

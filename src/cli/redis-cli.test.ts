@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type ClusterEvent, LocalCluster } from '#operator/local/cluster.ts';
+import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { redisCli } from './redis-cli.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 
 const SLOW = { timeout: 180_000 };
 let directory: string;

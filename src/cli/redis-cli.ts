@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { DEFAULT_USER } from '#node/acl/users.ts';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 
 /** How to connect with redis-cli, as who can: `default` before others. */
 export function redisCli({

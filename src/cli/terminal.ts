@@ -1,8 +1,8 @@
 /** What people read while a local cluster runs. */
-import { totalsOf } from '#backup/catalogue/manifest.ts';
-import type { ListedBackup } from '#backup/catalogue/task.ts';
-import type { ClusterEvent, LocalCluster } from '#operator/local/cluster.ts';
-import { LOOPBACK, portsOf } from '#operator/local/ports.ts';
+import { totalsOf } from '#backup/catalog/manifest.ts';
+import type { ListedBackup } from '#backup/catalog/task.ts';
+import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
+import { LOOPBACK, portsOf } from '#local/ports.ts';
 import { size } from './words/amounts.ts';
 
 const MEMBERSHIP = {

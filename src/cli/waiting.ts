@@ -1,7 +1,7 @@
 /** Waits for what the operator makes of a new object, and tells each step on stderr. It deletes nothing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isNotFound } from '#operator/kube/errors.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { isNotFound } from '#kube/errors.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { type Kube, wantsJson, writeJson } from './kube.ts';
 import { type GivenOptions, UsageError, VerbError } from './verb.ts';
 import type { Progress } from './words/progress.ts';

@@ -7,8 +7,8 @@ import { setFlagsFromString } from 'node:v8';
 import { type Logger, pino } from 'pino';
 import { printableLines } from '#base/printable.ts';
 import { parseArguments, renderHelp } from '#node/config/arguments.ts';
-import { containerBytes } from './garbage-watch.ts';
-import { Node } from './node.ts';
+import { containerBytes } from './server/gc-monitor.ts';
+import { Node } from './server/node.ts';
 
 /**
  * The way of a command from the socket to the arena and back is some dozens of small functions. By default V8

@@ -8,12 +8,12 @@ import type { Server } from 'node:http';
 import { hostname } from 'node:os';
 import { parseArgs } from 'node:util';
 import { pino } from 'pino';
-import type { BackupPlace } from '#operator/api/backups.ts';
-import { parseDefaultPlace } from '#operator/api/default-place.ts';
-import { describeErrors } from '#operator/api/parse.ts';
+import type { BackupPlace } from '#api/backups.ts';
+import { parseDefaultPlace } from '#api/default-location.ts';
+import { describeErrors } from '#api/schema/parse.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
-import { errorMessage } from '#operator/kube/errors.ts';
-import { Metrics } from '#operator/kube/metrics.ts';
+import { errorMessage } from '#kube/errors.ts';
+import { Metrics } from '#operator/runtime/metrics.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 
 /** No answer from the API server for this long, and the process is of no use. */

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Draw, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';
-import { openPlainPair } from './plain-pair.ts';
+import { openPlainPair } from './standalone-pair.ts';
 import { RedisConnection, type RedisServer, startReplicated } from './redis-server.ts';
 import { compareReplies } from './replies.ts';
 import { SideBySide } from './side-by-side.ts';

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { openPlainPair } from './plain-pair.ts';
+import { openPlainPair } from './standalone-pair.ts';
 import { startReplicated } from './redis-server.ts';
 
 const FILE = join(import.meta.dirname, '../../../shared/prototypes/scripting/compare/cases.txt');

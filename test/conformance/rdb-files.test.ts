@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { type RdbContent, type RdbVersion, readRdb } from '#backup/convert/rdb.ts';
+import { type RdbContent, type RdbVersion, readRdb } from '#backup/convert/rdb/rdb.ts';
 import { exportRdb } from '#backup/convert/testing/rdb-file.ts';
 import { Prng } from '#base/prng.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';

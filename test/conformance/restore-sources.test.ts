@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Reshape } from '#backup/convert/reshape.ts';
-import { openContent } from '#backup/courier/content.ts';
+import { Reshape } from '#backup/convert/reshard.ts';
+import { openContent } from '#backup/job/restore-source.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { startReplicated } from './redis-server.ts';
 

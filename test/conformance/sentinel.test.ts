@@ -1,5 +1,5 @@
 /** What a member answers on its Sentinel port: the same requests to a real Sentinel get the same replies. */
-import { ClientMemory } from '#node/session/client-memory.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { ClientListener } from '#node/net/clients.ts';

@@ -3,8 +3,8 @@
  * simulated shard with one replica here. Where the figures must agree they are compared.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { SimShard } from '../sim/shard.ts';
-import { type Reply, ReplyError, type SimConnection } from '../sim/client.ts';
+import { SimShard } from '../sim/parts/shard.ts';
+import { type Reply, ReplyError, type SimConnection } from '../sim/clients/client.ts';
 import { ORACLES } from './oracles.ts';
 import { RedisConnection, type RedisServer, startReplicated } from './redis-server.ts';
 

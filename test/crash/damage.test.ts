@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type ClusterEvent, LocalCluster } from '#operator/local/cluster.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
-import { orderRecovery } from '#operator/local/recovery.ts';
+import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import { orderRecovery } from '#local/recovery.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1

@@ -1,11 +1,11 @@
-/** What a member tells clients of its shard while that has no primary (src/node/shard/stand-in.ts). */
+/** What a member tells clients of its shard while that has no primary (src/node/shard/slots/advertised-primary.ts). */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { makeCluster, SHARD } from './trial.ts';
 
 /** The only range of slots of a cluster of one shard. */

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
-import type { LocalMember } from '#operator/local/cluster.ts';
+import type { LocalMember } from '#local/cluster.ts';
 import { type FaultOptions, type FaultReport } from './freeze.ts';
 import { SmallDisk } from './small-disk.ts';
 import { SHARD, trial, type Trial } from './trial.ts';

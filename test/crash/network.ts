@@ -5,7 +5,7 @@
  * it heals. Needs all of 127/8 on the loopback interface (Linux).
  */
 import { createServer, connect, type Server, type Socket } from 'node:net';
-import type { LocalMember } from '#operator/local/cluster.ts';
+import type { LocalMember } from '#local/cluster.ts';
 
 const LOOPBACK = '127.0.0.1';
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { expectWrites, type FaultOptions, type FaultReport, leaseOver } from './freeze.ts';
 import { Network } from './network.ts';
 import { longestGapMs } from './rounds.ts';

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
-import { type ClusterEvent, LocalCluster } from '#operator/local/cluster.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
-import { orderRecovery } from '#operator/local/recovery.ts';
+import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import { orderRecovery } from '#local/recovery.ts';
 
 const WRITES = 500;
 const SHOP = `

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import type { AcknowledgementTimes, Load } from './load.ts';
 import { describeVerdict, SHARD, trial, type Verdict, WRITTEN_WITHIN_MS } from './trial.ts';
 

@@ -7,9 +7,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
 import { parse } from 'yaml';
-import { CONDITIONS } from '#operator/api/conditions-page.ts';
-import { CATEGORY, type KindDefinition, KINDS } from '#operator/api/kinds.ts';
-import type { Node } from '#operator/api/schema.ts';
+import { CONDITIONS } from '#api/conditions/page.ts';
+import { CATEGORY, type KindDefinition, KINDS } from '#api/kinds.ts';
+import type { Node } from '#api/schema/schema.ts';
 import { WORKING } from '#operator/controllers/memorycluster/commands.ts';
 import {
   clientServiceName,
@@ -18,7 +18,7 @@ import {
   PATHS,
   podName,
   primaryServiceName,
-} from '#operator/resources/names.ts';
+} from '#api/names.ts';
 import { readCommandLine } from '../../src/cli/command-line.ts';
 import { CHART, chartValueFaults } from './chart.ts';
 import { manifestFaults, specFaults } from './manifest-faults.ts';

@@ -13,7 +13,7 @@ import {
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { status } from '../../src/cli/status.ts';
+import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES, ROOT } from './pages.ts';
 
@@ -38,11 +38,13 @@ const OF_KUBERNETES = [
 ];
 
 test('every word is printed by somebody', () => {
-  const sources = ['src/backup', 'src/operator', 'src/cli', 'src/node/resp'].flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts') && !/testing|\.test\.ts$/.test(file))
-      .map((file) => readFileSync(join(ROOT, folder, file), 'utf8')),
-  );
+  const sources = ['admin-client', 'api', 'backup', 'cli', 'kube', 'local', 'operator', 'node/resp']
+    .map((name) => `src/${name}`)
+    .flatMap((folder) =>
+      readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('.ts') && !/testing|\.test\.ts$/.test(file))
+        .map((file) => readFileSync(join(ROOT, folder, file), 'utf8')),
+    );
   const ours = sources.join('');
   const words = [...lines.values()].flat().filter((word) => !word.startsWith('kubectl '));
   expect(words.filter((word) => !ours.includes(word))).toEqual(OF_KUBERNETES);

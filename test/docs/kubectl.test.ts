@@ -1,7 +1,7 @@
 /** docs/KUBECTL.md against the program: its table of commands, and what it shows of their answers. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { VERBS } from '../../src/cli/command-line.ts';
-import { status } from '../../src/cli/status.ts';
+import { status } from '#cli/commands/status.ts';
 import { Kubernetes } from '../../src/cli/testing/kubernetes.ts';
 import { PAGES } from './pages.ts';
 

@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { choosePorts } from '#operator/local/ports.ts';
+import { choosePorts } from '#local/ports.ts';
 import { blockOf, lineOf, withReal } from './excerpts.ts';
 import { PAGES, ROOT } from './pages.ts';
 

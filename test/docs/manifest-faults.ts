@@ -1,7 +1,7 @@
 /** What is wrong with YAML that stands on a page: by the schemas and rules of the CRDs, the chart and the metrics. */
-import { describeErrors, parseManifest } from '#operator/api/parse.ts';
-import { API_VERSION, isKind, type Kind } from '#operator/api/kinds.ts';
-import { manifestDocuments } from '#operator/local/manifest-yaml.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import { API_VERSION, isKind, type Kind } from '#api/kinds.ts';
+import { manifestDocuments } from '#local/manifest/yaml.ts';
 import { isKnownMetric, metricsIn } from '../metrics/known-metrics.ts';
 import { chartValueFaults } from './chart.ts';
 

@@ -3,8 +3,8 @@
  * is lost fires what it should and nothing else, and all ends when it is back.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { RELEASE_NAMESPACE } from '../../src/alerts/operator.ts';
-import { ALERTS, ruleGroups } from '../../src/alerts/render.ts';
+import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
+import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { Prometheus } from '../metrics/prometheus.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';

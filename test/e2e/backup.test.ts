@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Snapshot } from '#operator/api/kinds.ts';
+import type { Snapshot } from '#api/kinds.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';

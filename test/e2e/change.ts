@@ -2,7 +2,7 @@
  * A change of a cluster's spec, from the patch until it is in force. Only states that last are waited for: one that
  * passes, as `Reconciling` does, may come and go between two looks.
  */
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Namespace } from './cluster.ts';
 import { eventually } from './shell.ts';
 

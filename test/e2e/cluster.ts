@@ -1,6 +1,6 @@
 /** What the tests do with a Kubernetes cluster: namespaces, manifests, looking at objects, waiting for them. */
-import type { MemoryCluster } from '#operator/api/kinds.ts';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { eventually, kubectl, run } from './shell.ts';
 
 export const API = 'holdfast.dev/v1alpha1';

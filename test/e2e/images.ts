@@ -17,7 +17,14 @@ export const PROJECT_FOLDER = ROOT;
 export function holdfastImage(): string {
   const given = process.env['E2E_IMAGE'] ?? '';
   if (given !== '') return given;
-  const files = ['Dockerfile', 'package.json', 'package-lock.json', 'rolldown.config.ts', 'src'];
+  const files = [
+    'Dockerfile',
+    'package.json',
+    'package-lock.json',
+    'rolldown.config.ts',
+    'src',
+    'tools',
+  ];
   return `holdfast:e2e-${digest(files.map((name) => join(ROOT, name)))}`;
 }
 

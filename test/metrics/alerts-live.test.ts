@@ -1,7 +1,7 @@
 /** The alerts over a cluster of real processes: nothing while it works, and what is wrong once members are stopped. */
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
-import { ruleGroups } from '../../src/alerts/render.ts';
+import { ruleGroups } from '#monitoring/alerts/render.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { prometheusForTests } from './prometheus.ts';
 

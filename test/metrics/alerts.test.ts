@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { RELEASE_NAMESPACE } from '../../src/alerts/operator.ts';
-import { ALERTS, ruleGroups } from '../../src/alerts/render.ts';
+import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
+import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
 

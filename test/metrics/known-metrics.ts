@@ -1,7 +1,7 @@
 /** Metrics of members, of the operator and of the process, by the names that Prometheus has. */
-import { METRICS, type MetricKey } from '#node/admin/metrics.ts';
-import { metricName } from '#node/admin/registry.ts';
-import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/kube/metrics.ts';
+import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
+import { metricName } from '#node/admin/metrics/registry.ts';
+import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/runtime/metrics.ts';
 
 const known = new Set<string>();
 

@@ -5,10 +5,10 @@ import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { CLOUDWATCH } from '#node/admin/cloudwatch.ts';
-import { METRICS, type MetricKey } from '#node/admin/metrics.ts';
-import { metricName } from '#node/admin/registry.ts';
-import { Metrics as OperatorMetrics } from '#operator/kube/metrics.ts';
+import { CLOUDWATCH } from '#node/admin/metrics/cloudwatch.ts';
+import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
+import { metricName } from '#node/admin/metrics/registry.ts';
+import { Metrics as OperatorMetrics } from '#operator/runtime/metrics.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { prometheusForTests } from './prometheus.ts';
 

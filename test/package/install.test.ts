@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { choosePorts } from '#operator/local/ports.ts';
+import { choosePorts } from '#local/ports.ts';
 import { lineOf, withReal } from '../docs/excerpts.ts';
 
 const ROOT = join(import.meta.dirname, '../..');

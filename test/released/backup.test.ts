@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Access, Report } from '#backup/catalogue/task.ts';
-import { run } from '#backup/courier/errand.ts';
-import { LocalCluster } from '#operator/local/cluster.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
+import type { Access, Report } from '#backup/catalog/task.ts';
+import { run } from '#backup/job/run-task.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 
 const MANIFEST = 'old/3feb4569-5f96-4ee8-82f7-b2b1529a39eb/released.json';
 const CLUSTER = `

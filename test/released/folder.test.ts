@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
-import { NODE_MAIN } from '#operator/local/programs.ts';
+import { NODE_MAIN } from '#local/programs.ts';
 
 /** Where the file with term and vote says its version. */
 const VERSION_AT = 8;

@@ -1,9 +1,9 @@
 /** `durability: async` on a simulated shard: which rules it lifts (W1, W2), and which hold all the same. */
 import { expect, test } from 'vitest';
-import { pass } from './ask.ts';
-import { ReplyError, type SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { OPEN_ACCESS, SimShard } from './shard.ts';
+import { pass } from './clients/ask.ts';
+import { ReplyError, type SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { OPEN_ACCESS, SimShard } from './parts/shard.ts';
 
 const BOUND_MS = 300;
 /** Within so many milliseconds after the bound it shows that nothing is committed: a few ticks, by a slow clock. */

@@ -4,13 +4,13 @@
  */
 import { levelOf } from '#node/raft/entry.ts';
 import type { Message } from '#node/raft/message.ts';
-import { majorityOf } from '#node/raft/quorum.ts';
+import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { Persist } from '#node/raft/ready.ts';
 import { firstKnown, RaftRules, rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
-import type { SimMember } from './member.ts';
-import type { SimShard } from './shard.ts';
+import type { SimMember } from './parts/member.ts';
+import type { SimShard } from './parts/shard.ts';
 
 export class Checks {
   readonly #shard: SimShard;

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { ask, pass } from './ask.ts';
-import type { SimMember } from './member.ts';
+import { ask, pass } from './clients/ask.ts';
+import type { SimMember } from './parts/member.ts';
 import { NO_OBSERVER } from './observer.ts';
-import { SimShard } from './shard.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** A shard with three data members and the key `other`. */
 function setUp() {

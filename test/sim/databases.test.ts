@@ -1,8 +1,8 @@
 /** Databases of a plain shard: in the log, in snapshots, at every member. */
 import { expect, test } from 'vitest';
-import { ask } from './ask.ts';
-import type { SimConnection } from './client.ts';
-import { SimShard } from './shard.ts';
+import { ask } from './clients/ask.ts';
+import type { SimConnection } from './clients/client.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** What each database has as `k`. */
 function contents(shard: SimShard, client: SimConnection): unknown[] {

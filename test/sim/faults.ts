@@ -3,10 +3,10 @@
  * did; what it breaks for a while it mends itself, all the rest is mended at the end of the run.
  */
 import type { Moments } from './moments.ts';
-import type { Operator } from './operator.ts';
-import type { SimMember } from './member.ts';
-import type { SimShard } from './shard.ts';
-import type { World } from './world.ts';
+import type { Operator } from './parts/operator.ts';
+import type { SimMember } from './parts/member.ts';
+import type { SimShard } from './parts/shard.ts';
+import type { World } from './parts/world.ts';
 
 /** What faults have in their hands. */
 export interface Scene {

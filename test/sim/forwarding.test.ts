@@ -1,6 +1,6 @@
 /** Clients of a plain shard at a member that is not the primary, while the primary is lost. */
 import { expect, test } from 'vitest';
-import { SimShard } from './shard.ts';
+import { SimShard } from './parts/shard.ts';
 
 test('what plain clients ask a replica when the primary is lost waits for the next one', () => {
   const limits = { leaderlessParkMs: 2000 };

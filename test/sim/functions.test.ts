@@ -1,9 +1,9 @@
 /** Libraries of functions in a shard: in the log, in snapshots, at every member. */
 import { expect, test } from 'vitest';
-import { ask } from './ask.ts';
-import { SimCluster } from './cluster.ts';
-import { ClusterClient } from './movers.ts';
-import { SimShard } from './shard.ts';
+import { ask } from './clients/ask.ts';
+import { SimCluster } from './parts/cluster.ts';
+import { ClusterClient } from './migration/movers.ts';
+import { SimShard } from './parts/shard.ts';
 
 function library(name: string, value: number): string {
   return `#!lua name=${name}\nredis.register_function{function_name='${name}', flags={'no-writes'}, callback=function() return ${value} end}`;

@@ -6,7 +6,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { runSeeds } from './pool.ts';
-import { runMovingSeed } from './moving-run.ts';
+import { runMovingSeed } from './migration/run.ts';
 import { Report } from './report.ts';
 import { runSeed } from './run.ts';
 

@@ -4,15 +4,15 @@ import type { SetAsideRequest } from '#node/admin/handler.ts';
 import { MemberAdmin, type NodeFacts } from '#node/admin/member-admin.ts';
 import { Directory } from '#node/shard/directory.ts';
 import type { Member } from '#node/shard/member.ts';
-import { Ownership } from '#node/shard/ownership.ts';
+import { Ownership } from '#node/shard/slots/ownership.ts';
 import {
   type MembershipStep,
   nextMembershipStep,
   type Seat,
 } from '#operator/topology/membership.ts';
-import { ask } from './ask.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { ask } from './clients/ask.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** A member with an empty disk comes up, whom the membership does not name yet. */
 function join(shard: SimShard, kind: 'data' | 'log'): SimMember {

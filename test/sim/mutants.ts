@@ -2,7 +2,7 @@
  * Planted bugs: each a change of source text that the simulator must catch within {@link MOST_SEEDS} seeds. A text that
  * is not found any more fails loudly: then the mutant is to be written anew for the code as it is.
  */
-import { MOVING_MUTANTS } from './moving-mutants.ts';
+import { MOVING_MUTANTS } from './migration-mutants.ts';
 
 export interface Patch {
   /** From the root of the repository. */
@@ -37,7 +37,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'own copy counts before sync',
     patches: [
       {
-        file: 'src/node/raft/leader.ts',
+        file: 'src/node/raft/leader/leader.ts',
         find: 'tally.add(core.durability.durableIndex);',
         replace: 'tally.add(core.log.lastIndex);',
       },
@@ -57,7 +57,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lease longer than the election timeout',
     patches: [
       {
-        file: 'src/node/raft/leader.ts',
+        file: 'src/node/raft/leader/leader.ts',
         find: 'new Leadership(firstIndex, electionTimeoutMs * leaseFraction, core.nowMs)',
         replace:
           'new Leadership(firstIndex, (electionTimeoutMs / leaseFraction) * 1.2, core.nowMs)',
@@ -68,7 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lease from ack time',
     patches: [
       {
-        file: 'src/node/raft/leader.ts',
+        file: 'src/node/raft/leader/leader.ts',
         find: '  follower.acked(sentMs);\n',
         replace: '  follower.acked(core.nowMs);\n',
       },
@@ -78,7 +78,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lease kept after TimeoutNow',
     patches: [
       {
-        file: 'src/node/raft/hand-over.ts',
+        file: 'src/node/raft/leader/leadership-transfer.ts',
         find: '  leadership.lease.surrender();\n',
         replace: '',
       },
@@ -118,7 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: "commit an old term's entry by counting",
     patches: [
       {
-        file: 'src/node/raft/leader.ts',
+        file: 'src/node/raft/leader/leader.ts',
         find: 'if (index < leadership.firstIndex || index <= log.commitIndex) return;',
         replace: 'if (index <= log.commitIndex) return;',
       },
@@ -128,7 +128,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'reply before commit',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: 'const upTo = this.#member.batches.committedNumber;',
         replace: 'const upTo = this.#member.batches.openNumber;',
       },
@@ -158,7 +158,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'reply without effect not held',
     patches: [
       {
-        file: 'src/node/session/unit.ts',
+        file: 'src/node/session/execution-unit.ts',
         find: '    return host.waitsForCommit ? this.seenBatch : WAITS_FOR_LEASE;\n',
         replace:
           '    const wrote = keyspace.effects.length > this.#effectsBefore;\n' +
@@ -170,7 +170,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'reuse of a memberId after disk loss',
     patches: [
       {
-        file: 'test/sim/operator.ts',
+        file: 'test/sim/parts/operator.ts',
         find: '    let place = this.#replacements.get(lost);',
         replace:
           '    lost.retired = true;\n    this.#shard.start(this.#shard.add(lost.kind, lost.id));\n' +
@@ -194,7 +194,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a read answered after the lease',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: "return this.#member.state === 'primary' ? this.#member.leaseHolds() : true;",
         replace: 'return true;',
       },
@@ -204,7 +204,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'reads that are to wait for the log trust the lease',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: "this.#readsByLog = options.reads === 'log';",
         replace: "this.#readsByLog = options.reads === 'log' && options.durability !== 'sync';",
       },
@@ -214,7 +214,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'an effect applied twice after a rebuild',
     patches: [
       {
-        file: 'src/node/shard/entry-applier.ts',
+        file: 'src/node/shard/replication/entry-applier.ts',
         find: '    this.#keyspace?.clear();\n',
         replace: '',
       },
@@ -248,27 +248,27 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'snapshot of uncommitted effects',
     patches: [
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: "if (making?.state !== 'walked' || this.#digest.index !== making.head.index) return;",
         replace: "if (making?.state !== 'walked') return;",
       },
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: 'if (making.writer.digest !== this.#digest.digest) {',
         replace: 'if (making.writer.digest === this.#digest.digest + this.#digest.digest) {',
       },
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: 'if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);',
         replace: 'this.#useDigest(nowMs);',
       },
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: '    else this.#events.taken(meta);\n',
         replace: '',
       },
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: '    this.#events.compact(kept);\n',
         replace: '',
       },
@@ -278,7 +278,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'snapshot of a keyspace that is ahead of the checkpoint',
     patches: [
       {
-        file: 'src/node/shard/checkpoints.ts',
+        file: 'src/node/shard/snapshots/checkpoints.ts',
         find: 'if (!caughtUpOnce || ahead) return;',
         replace: 'if (!caughtUpOnce || (ahead && !caughtUpOnce)) return;',
       },
@@ -288,7 +288,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'install drops the old log before the new file is durable',
     patches: [
       {
-        file: 'src/node/shard/snapshot-fetch.ts',
+        file: 'src/node/shard/snapshots/fetch.ts',
         find: '    this.#publishing = true;\n    const sizeBytes = this.#offset;\n',
         replace:
           '    this.#publishing = true;\n    const sizeBytes = this.#offset;\n' +
@@ -300,7 +300,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'own snapshot counts before the entry is on the own disk',
     patches: [
       {
-        file: 'src/node/shard/snapshots.ts',
+        file: 'src/node/shard/snapshots/snapshots.ts',
         find: 'if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);',
         replace: 'this.#useDigest(nowMs);',
       },
@@ -310,7 +310,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a restored keyspace goes on too early in the log',
     patches: [
       {
-        file: 'src/node/shard/entry-applier.ts',
+        file: 'src/node/shard/replication/entry-applier.ts',
         find: '    this.appliedIndex = index;\n',
         replace: '    this.appliedIndex = index - 2;\n',
       },
@@ -340,7 +340,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a replica shows what is not committed',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: 'if (batches.inFlightCount > 0 || !caughtUpOnce ||',
         replace: 'if (!caughtUpOnce ||',
       },
@@ -350,12 +350,12 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'an older member is sent what it does not read',
     patches: [
       {
-        file: 'src/node/shard/format-level.ts',
+        file: 'src/node/shard/replication/format-level.ts',
         find: '    if (!this.#readership.all(levelOf(kind), raft, nowMs)) return false;\n',
         replace: '',
       },
       {
-        file: 'src/node/shard/raft-frames.ts',
+        file: 'src/node/shard/replication/raft-frames.ts',
         find: '    if (!this.#readership.readsMessage(message)) return;\n',
         replace: '',
       },
@@ -365,7 +365,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'who was woken is answered before the commit of what woke him',
     patches: [
       {
-        file: 'src/node/session/waker.ts',
+        file: 'src/node/session/blocking/waker.ts',
         find: '    if (!this.#finish(session, entry, from, true)) return false;',
         replace:
           '    this.#host.keyspace.awaitedBatch = 0;\n' +
@@ -377,7 +377,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'who waits at a member that leads no more waits on',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: '    this.blocked.unblock();\n',
         replace: '',
       },
@@ -387,12 +387,12 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'caches are not told to forget at a step-down',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: 'this.caches.forgetAll(committedNumber);',
         replace: '',
       },
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: 'if (!knows && this.#knewChanges) this.caches.forgetAll(this.#member.batches.committedNumber);',
         replace: '',
       },
@@ -417,7 +417,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'scripts read at any replica',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: '    let refusal = this.#judge(slot, write, session);\n',
         replace:
           "    if (entry.name === 'eval_ro') return null;\n" +
@@ -429,7 +429,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a push leaves before its commit',
     patches: [
       {
-        file: 'src/node/shard/serving.ts',
+        file: 'src/node/shard/clients/serving.ts',
         find: 'const upTo = this.#mayRelease() ? this.#member.batches.committedNumber : LEAVES_AT_ONCE;',
         replace: 'const upTo = this.#member.batches.openNumber;',
       },

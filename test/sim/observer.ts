@@ -1,8 +1,8 @@
 /** Who watches a simulated shard from outside: checks, trace and clients hear of what happens by this. */
 import type { Member } from '#node/shard/member.ts';
 import type { ServingState } from '#node/shard/options.ts';
-import type { SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
 
 export interface Observer {
   /** A member was made on what its disk holds; nothing has run yet. */

@@ -1,9 +1,9 @@
 /** A member at rest is woken for what time brings, and for little else. */
 import { expect, test } from 'vitest';
-import { TICK_MS } from '#node/shard/pace.ts';
-import { ask } from './ask.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { TICK_MS } from '#node/shard/tick-interval.ts';
+import { ask } from './clients/ask.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** Sum of the ways to and fro in the simulated network, and of a turn. */
 const WAY_MS = 10;

@@ -1,7 +1,7 @@
 /** CLIENT PAUSE WRITE, like the last step of a slot migration, holds back everything that may change a key. */
 import { expect, test } from 'vitest';
-import { ask, pass } from './ask.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
 
 test.each([
   [[['MULTI'], ['EVAL', "return redis.call('SET', KEYS[1], 'v')", '1', 'k'], ['EXEC']]],

@@ -5,16 +5,16 @@
 import type { Prng } from '#base/prng.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
-import type { Kind } from './member.ts';
-import type { ShardOptions } from './shard.ts';
-import type { WorkloadOptions } from './workload.ts';
+import type { Kind } from './parts/member.ts';
+import type { ShardOptions } from './parts/shard.ts';
+import type { WorkloadOptions } from './clients/workload.ts';
 
 export interface Profile {
   readonly shard: ShardOptions;
   readonly workload: WorkloadOptions;
   /** Some clients read replicas (readers.ts). */
   readonly readers: boolean;
-  /** Some clients cache what they read (cachers.ts). */
+  /** Some clients cache what they read (clients/caching-clients.ts). */
   readonly cachers: boolean;
   /** Some clients are subscribers (listeners.ts). */
   readonly listeners: boolean;

@@ -3,10 +3,10 @@
  * that its primary believes in a lease that is long over.
  */
 import { expect, test } from 'vitest';
-import { pass } from './ask.ts';
-import type { Reply } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { pass } from './clients/ask.ts';
+import type { Reply } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 const SEEDS = 5;
 const PAUSE_MS = 1500;

@@ -1,14 +1,14 @@
 /** A shard that lost its majority for good goes on with one member, by order; the others never count again. */
 import { expect, test } from 'vitest';
 import { generationOf } from '#base/generation.ts';
-import type { RecoveryOrder } from '#node/shard/generations.ts';
+import type { RecoveryOrder } from '#node/shard/replication/generations.ts';
 import type { Member } from '#node/shard/member.ts';
 import { slotsLeftFor } from '#operator/topology/resharding.ts';
-import { ask, pass } from './ask.ts';
-import { SimCluster } from './cluster.ts';
-import type { Kind, SimMember } from './member.ts';
-import { ClusterClient } from './movers.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import { SimCluster } from './parts/cluster.ts';
+import type { Kind, SimMember } from './parts/member.ts';
+import { ClusterClient } from './migration/movers.ts';
+import { SimShard } from './parts/shard.ts';
 
 const ORDERED_MS = Date.UTC(2026, 11, 20);
 const WRITTEN = 60;

@@ -1,7 +1,7 @@
 /** DEBUG RELOAD and LOADAOF, for tests alone: the keyspace is rebuilt from the log of a serving primary. */
 import { expect, test } from 'vitest';
-import { ask } from './ask.ts';
-import { SimShard } from './shard.ts';
+import { ask } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
 
 test('a reload brings everything back that was executed before it, of every type', () => {
   const shard = new SimShard({ seed: 71 });

@@ -1,9 +1,9 @@
 /** How old what a replica shows may be: where clients read, no older than word of a commit needs to come. */
 import { expect, test } from 'vitest';
-import { ask, pass } from './ask.ts';
-import type { SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** The longest way of a message here, and the moment that a member takes to act on it. */
 const WAY_MS = 1.1;

@@ -1,8 +1,8 @@
 /** Replicas come and go under load, by the steps that the operator takes: no acknowledged write is lost. */
 import { expect, test } from 'vitest';
 import { nextMembershipStep, type Seat, seating } from '#operator/topology/membership.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** Who sits at a name, and whether the shard is to do without him. */
 interface Place {

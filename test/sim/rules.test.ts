@@ -1,9 +1,9 @@
 /** The rules of the write path (docs/internals/write-path.md), each on a simulated shard. */
 import { expect, test } from 'vitest';
-import { ask, pass } from './ask.ts';
-import { type SimConnection, ReplyError } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import { type SimConnection, ReplyError } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** Runs `ms` of simulated time. */
 function others(shard: SimShard, place: SimMember): SimMember[] {

@@ -21,7 +21,7 @@ import {
   toLeader,
 } from './faults.ts';
 import { type Moment, MOMENTS } from './moments.ts';
-import type { SimMember } from './member.ts';
+import type { SimMember } from './parts/member.ts';
 
 /** What may happen to whom at a nasty moment. */
 const DEEDS: readonly ((scene: Scene, from: SimMember, to: SimMember | null) => void)[] = [

@@ -1,9 +1,9 @@
 /** Long scripts in a whole shard. */
 import { expect, test } from 'vitest';
-import { ask, pass } from './ask.ts';
-import type { ReplyError } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import type { ReplyError } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 /** Overwrites a field that is too long for the undo log, and never ends. */
 const NOT_UNDOABLE = "redis.call('HSET', KEYS[1], 'f', 'never') while true do end";

@@ -1,7 +1,7 @@
 /** One slow disk holds nobody up, whoever has it; and what waits for it has a limit. */
 import { expect, test } from 'vitest';
-import { ask, pass } from './ask.ts';
-import { SimShard } from './shard.ts';
+import { ask, pass } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
 
 const SLOW_MS = 300;
 

@@ -1,7 +1,7 @@
 /** An election ends, however slow the disks are that votes are written to. */
 import { expect, test } from 'vitest';
-import { pass } from './ask.ts';
-import { SimShard } from './shard.ts';
+import { pass } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
 
 const ELECTION_MS = 400;
 const SEEDS = 30;

@@ -1,11 +1,11 @@
 /** Snapshots, truncation and catching up by them (docs/internals/snapshots-and-backups.md), on simulated shards. */
 import { expect, test } from 'vitest';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
-import { newestSnapshot } from '#node/shard/restore.ts';
-import { ask, pass } from './ask.ts';
-import type { SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
+import { ask, pass } from './clients/ask.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 function write(shard: SimShard, client: SimConnection, from: number, to: number): void {
   for (let i = from; i < to; i++) {

@@ -5,8 +5,8 @@
 import { invariant } from '#base/invariant.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
-import { SimDiskError } from './disk-error.ts';
-import type { World } from './world.ts';
+import { SimDiskError } from './parts/disk-error.ts';
+import type { World } from './parts/world.ts';
 
 interface Stored extends SnapshotFile {
   readonly bytes: Uint8Array;

@@ -9,7 +9,7 @@
 import type { ByteWriter } from '#base/bytes.ts';
 import { ByteReader, latin1 } from '#base/bytes.ts';
 import { ownNameOf } from '#node/keyspace/databases.ts';
-import { EFFECT, OPERANDS } from '#node/keyspace/effects.ts';
+import { EFFECT, OPERANDS } from '#node/keyspace/effects/effects.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
 import {
@@ -17,10 +17,10 @@ import {
   EFFECTS_HEADER_BYTES,
   KIND_EFFECTS,
   LAST_PART,
-} from '#node/shard/payload.ts';
+} from '#node/shard/replication/payload.ts';
 import type { Checks } from './checks.ts';
-import type { SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
 
 /** A reply that needs nothing: its command was refused before the keyspace was read. */
 const NOTHING = -1;

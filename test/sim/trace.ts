@@ -2,7 +2,7 @@
  * The trace of a run: a hash over all that happened, in order, and for people its lines. Equal hashes of one seed
  * mean that it did the same again.
  */
-import type { World } from './world.ts';
+import type { World } from './parts/world.ts';
 
 export type TraceLevel = 'none' | 'events' | 'messages';
 

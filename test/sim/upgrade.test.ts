@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
 import { readVersion } from '#node/snapshot/format.ts';
-import { pass } from './ask.ts';
-import type { SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { pass } from './clients/ask.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 function write(shard: SimShard, client: SimConnection, count: number): void {
   for (let i = 0; i < count; i++) {

@@ -1,9 +1,9 @@
 /** WAIT and WAITAOF on a simulated shard: they count disks, block without polling, and survive no change of role. */
 import { expect, test } from 'vitest';
-import { pass } from './ask.ts';
-import { ReplyError, type SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { pass } from './clients/ask.ts';
+import { ReplyError, type SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 const UNBLOCKED = new ReplyError(
   'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)',

@@ -1,8 +1,8 @@
 /** Commands that wait for keys (BLPOP…) on a simulated shard: changes of role, pauses, and many that wait. */
 import { expect, test } from 'vitest';
-import { ReplyError, type SimConnection } from './client.ts';
-import type { SimMember } from './member.ts';
-import { SimShard } from './shard.ts';
+import { ReplyError, type SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
 
 const UNBLOCKED = new ReplyError(
   'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)',

@@ -15,14 +15,14 @@ export interface Order {
 export interface WorkerData {
   /** The name of a mutant, '' for none. */
   readonly mutant: string;
-  /** Slots move between several shards (moving-run.ts). */
+  /** Slots move between several shards (migration/run.ts). */
   readonly moves: boolean;
 }
 
 const { mutant, moves } = workerData as WorkerData;
 if (mutant !== '') plant(mutant);
 const run = moves
-  ? (await import('./moving-run.ts')).runMovingSeed
+  ? (await import('./migration/run.ts')).runMovingSeed
   : (await import('./run.ts')).runSeed;
 
 parentPort?.on('message', ({ first, count }: Order) => {

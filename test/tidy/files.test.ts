@@ -3,19 +3,19 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { renderMetrics } from '#node/admin/registry.ts';
+import { renderMetrics } from '#node/admin/metrics/registry.ts';
 import { renderOptions } from '#node/config/arguments.ts';
-import { renderMetrics as renderOperatorMetrics } from '#operator/kube/metrics.ts';
-import { generatedFiles as alertFiles } from '../../src/alerts/generate.ts';
-import { DASHBOARDS } from '../../src/dashboards/all.ts';
-import { renderDashboard } from '../../src/dashboards/render.ts';
+import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
+import { generatedFiles as alertFiles } from '#monitoring/alerts/generate.ts';
+import { DASHBOARDS } from '#monitoring/dashboards/all.ts';
+import { renderDashboard } from '#monitoring/dashboards/render.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
   cwd: root,
   encoding: 'utf8',
 }).split('\n');
-const sources = tracked.filter((file) => /^(?:src|test|bench)\/.*\.ts$/.test(file));
+const sources = tracked.filter((file) => /^(?:src|test|bench|tools)\/.*\.ts$/.test(file));
 
 function read(file: string): string {
   return readFileSync(join(root, file), 'utf8');

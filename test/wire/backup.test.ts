@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { SnapshotReader } from '#node/snapshot/reader.ts';
-import type { NodeClient } from '#operator/nodeclient/client.ts';
+import type { NodeClient } from '#admin-client/client.ts';
 import { clusterForTests } from './cluster.ts';
 
 const cluster = clusterForTests(`

@@ -5,7 +5,7 @@
 import { Cluster, type ClusterOptions } from 'ioredis';
 import { createCluster, type RedisClusterOptions, type RedisClusterType } from 'redis';
 import { onTestFinished } from 'vitest';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { LOOK_MS, revive } from '../crash/load.ts';
 import { APP } from './cluster.ts';
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import type { Options } from '#node/config/options.ts';
-import { LocalCluster } from '#operator/local/cluster.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 
 /** The user that programs are in a cluster that has users. */
 export const APP = { username: 'app', password: 'app-password-0123456789' };

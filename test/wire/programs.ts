@@ -3,7 +3,7 @@
  * primary that has a program's keys.
  */
 import { slotOfKey } from '#base/slot.ts';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { shardName } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { APP, clusterForTests } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** Programs in Python, with the packages that `bin/setup --test` installs (python/requirements.txt). */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 import { APP } from './cluster.ts';
 import { Program } from './program.ts';
 

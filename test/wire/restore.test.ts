@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import type { Access, ClusterAccess, Report, Task } from '#backup/catalogue/task.ts';
-import { run } from '#backup/courier/errand.ts';
-import { LocalCluster } from '#operator/local/cluster.ts';
-import { defineClusters } from '#operator/local/definition.ts';
-import { parseManifests } from '#operator/local/manifest.ts';
+import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
+import { run } from '#backup/job/run-task.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
 const access: Access = { store: { kind: 'folder', path: folder }, encryptionKeyFile: '' };

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { LocalCluster } from '#operator/local/cluster.ts';
+import type { LocalCluster } from '#local/cluster.ts';
 
 /** The port of the Service, which is there until the test is over. Members take turns. */
 export async function startService(cluster: LocalCluster): Promise<number> {

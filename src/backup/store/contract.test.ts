@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
-import type { StorePlace } from '../catalogue/task.ts';
+import type { StorePlace } from '#backup/catalog/task.ts';
 import { openStore } from './open.ts';
 import type { Store } from './store.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';

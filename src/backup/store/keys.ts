@@ -1,7 +1,7 @@
 /** The keys for what a store writes and reads: those of the key file that members have for their disks. */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { readKeyLines } from '#base/key-lines.ts';
+import { readKeyLines } from '#base/key-file.ts';
 import { StoreError } from './store.ts';
 
 export interface Keys {

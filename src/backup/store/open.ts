@@ -1,10 +1,10 @@
 /** Opens the store that a task names. */
 import { readFile } from 'node:fs/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import type { Access, StorePlace } from '#backup/catalogue/task.ts';
+import type { Access, StorePlace } from '#backup/catalog/task.ts';
 import { FolderStore } from './folder.ts';
 import { readKeys } from './keys.ts';
-import { SealedStore } from './sealed.ts';
+import { SealedStore } from './encrypted.ts';
 import { type Store, StoreError } from './store.ts';
 
 /** Rejects with `StoreError` when place or keys cannot be used as they are described. Asks nobody yet. */

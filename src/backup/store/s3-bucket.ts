@@ -9,7 +9,7 @@ import {
   type S3ClientConfig,
 } from '@aws-sdk/client-s3';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { StorePlace } from '#backup/catalogue/task.ts';
+import type { StorePlace } from '#backup/catalog/task.ts';
 import { type BucketWords, describe } from './s3-errors.ts';
 import { StoreError } from './store.ts';
 

@@ -12,7 +12,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import { SmallDisk, whyNoSmallDisks } from '../../../test/crash/small-disk.ts';
 import { S3Store } from './s3.ts';
-import { BadLine } from './testing/bad-line.ts';
+import { BadLine } from './testing/flaky-proxy.ts';
 import { digestOf, noise, pieces, textOf } from './testing/content.ts';
 import { listen } from './testing/listen.ts';
 import { placeAt, setAwsEnvironment, TEST_KEYS } from './testing/s3-access.ts';

@@ -1,7 +1,7 @@
 /** Backups in a bucket of S3, or of whatever else speaks its protocol. */
 import { DeleteObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { randomBytes } from 'node:crypto';
-import { gather } from './pieces.ts';
+import { gather } from './chunks.ts';
 import { Bucket, type BucketPlace, PATIENCE_MS } from './s3-bucket.ts';
 import { download } from './s3-download.ts';
 import { PIECE_BYTES, sweepUploads, uploadInPieces } from './s3-upload.ts';

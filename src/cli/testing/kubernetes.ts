@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { invariant } from '#base/invariant.ts';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import {
   type ClusterInput,
   NOW,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { FakeApiServer, type SeenRequest } from '#operator/kube/testing/fake-api-server.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { FakeApiServer, type SeenRequest } from '#kube/testing/fake-api-server.ts';
 import type { GivenOptions, Verb } from '../verb.ts';
 
 export const CLUSTERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/memoryclusters';

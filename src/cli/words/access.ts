@@ -1,6 +1,6 @@
 /** Who may do what in a cluster, as its ACL and Users say, and what the operator has made of them. */
-import { listAt, numberAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { columns } from './paint.ts';
 import type { Paint } from './paint.ts';
 

@@ -3,11 +3,11 @@
  * Whatever could not be read is left out of it, and said.
  */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
-import type { ConditionValue } from '#operator/api/blocks.ts';
-import { CLUSTER_CONDITIONS } from '#operator/api/conditions.ts';
-import type { ConditionInfo } from '#operator/api/conditions.ts';
-import type { MemoryClusterStatus, ShardStatus } from '#operator/api/memorycluster-status.ts';
-import { connectionSecretName } from '#operator/resources/names.ts';
+import type { ConditionValue } from '#api/schema/blocks.ts';
+import { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
+import type { ConditionInfo } from '#api/conditions/conditions.ts';
+import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import { connectionSecretName } from '#api/names.ts';
 import type { MemberFigures } from './metrics.ts';
 import type { PodPicture } from './pods.ts';
 

@@ -1,6 +1,6 @@
 /** Which Events tell something of a cluster, and what. */
-import { numberAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import type { EventPicture } from './cluster.ts';
 
 const SHOWN = 5;

@@ -1,5 +1,5 @@
 /** What a restored cluster takes over from the spec of another one: all but what would put it in that one's way. */
-import { fieldAt, isRecord } from '#operator/kube/object.ts';
+import { fieldAt, isRecord } from '#kube/object.ts';
 
 const NOT_INHERITED = [
   // how that one began; with adopted volumes the backup would not be read at all

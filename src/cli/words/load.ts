@@ -1,6 +1,6 @@
 /** What each shard has to do, out of two looks at the figures of its members. */
-import { listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { size } from './amounts.ts';
 import type { MemberFigures } from './metrics.ts';
 import { columns } from './paint.ts';

@@ -1,5 +1,5 @@
 /** The log of a member, an object in JSON a line, as text for people. */
-import { isRecord } from '#operator/kube/object.ts';
+import { isRecord } from '#kube/object.ts';
 import type { Paint } from './paint.ts';
 
 export interface LogLine {

@@ -1,6 +1,6 @@
 /** What is told of the pod of a member. */
-import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 export interface PodPicture {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** How far a backup is, or a cluster that begins with one, by the status of its object. */
-import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#operator/kube/object.ts';
-import { connectionSecretName } from '#operator/resources/names.ts';
+import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { connectionSecretName } from '#api/names.ts';
 import { size } from './amounts.ts';
 
 export interface Progress {

@@ -3,8 +3,8 @@
  * stands, in clear or in base64; besides, whatever by its place or form may be one: values of environments, fields that
  * are named after passwords, logins in URLs, private keys.
  */
-import { isRecord } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { isRecord } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 export const LEFT_OUT = '(left out)';
 

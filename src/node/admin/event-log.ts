@@ -1,7 +1,7 @@
 /** What happens to a member, as log lines: an event and its fields, no user data but the key of a conflict. */
 import type { Logger } from 'pino';
 import { latin1 } from '#base/bytes.ts';
-import type { MemberEvents } from '#node/shard/events.ts';
+import type { MemberEvents } from '#node/shard/info/events.ts';
 
 const MOST_KEY_BYTES = 256;
 

@@ -5,7 +5,7 @@
  * Refusals are values with the HTTP status that they travel under: 400 the request can never be right,
  * 404 there is no such thing, 409 it does not fit the member's present state, 503 try again later.
  */
-import type { MovesStatus } from '#node/shard/slot-moves.ts';
+import type { MovesStatus } from '#node/shard/slots/migration.ts';
 
 /** GET /v1/status. Numbers that change all the time are in metrics, not here. */
 export interface MemberStatus {

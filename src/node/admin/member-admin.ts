@@ -3,7 +3,7 @@
  * bootstrap there is no member, only a disk with a memberId; forming is the wiring's part.
  */
 import { generationOf } from '#base/generation.ts';
-import type { RecoveryRefusal } from '#node/shard/generations.ts';
+import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
 import type { Member } from '#node/shard/member.ts';
 import type {
   AdminHandler,

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterEach, expect, test } from 'vitest';
 import { Histogram } from '#base/histogram.ts';
-import { METRICS } from './metrics.ts';
-import type { MetricKey, MetricsSample } from './metrics.ts';
+import { METRICS } from './metrics/metrics.ts';
+import type { MetricKey, MetricsSample } from './metrics/metrics.ts';
 import { ProbeServer } from './probes.ts';
 import type { ProbeOptions, ProbeSource } from './probes.ts';
-import { Metrics, metricName, renderMetrics } from './registry.ts';
+import { Metrics, metricName, renderMetrics } from './metrics/registry.ts';
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
@@ -147,7 +147,7 @@ test('metric names are snake case, counters end in _total, durations in _seconds
   }
 });
 
-test('docs/METRICS.md is what the table says (node src/node/admin/generate.ts)', () => {
+test('docs/METRICS.md is what the table says (node src/node/admin/metrics/generate.ts)', () => {
   const path = join(import.meta.dirname, '..', '..', '..', 'docs', 'METRICS.md');
   expect(readFileSync(path, 'utf8')).toBe(renderMetrics());
 });

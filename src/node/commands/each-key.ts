@@ -1,5 +1,5 @@
 /** Going through the keys of a command that has any number of them. */
-import { MOST_KEYS_AHEAD } from '#node/keyspace/look-ahead.ts';
+import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Does something with the key of argument `i`; true when it counts. */

@@ -5,7 +5,7 @@
  * commands add. A command that can make much more than it was sent checks here before it changes anything.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { mostHeldBytes } from '#node/keyspace/memory-use.ts';
+import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 

@@ -4,8 +4,8 @@ import type { CommandSpec, KeySpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
 import { accessOf, CommandIndex } from './command-index.ts';
-import { lackingCommand } from './lacking.ts';
-import type { JudgedCommand } from './rights.ts';
+import { lackingCommand } from './unsupported-commands.ts';
+import type { JudgedCommand } from './permissions.ts';
 import { COMMANDS } from './table.ts';
 
 const index = new CommandIndex(COMMANDS);

@@ -115,7 +115,7 @@ import { pfcount } from './hyperloglog/pfcount.ts';
 import { pfdebug } from './hyperloglog/pfdebug.ts';
 import { pfmerge } from './hyperloglog/pfmerge.ts';
 import { pfselftest } from './hyperloglog/pfselftest.ts';
-import { LATER_COMMANDS } from './later-commands.ts';
+import { LATER_COMMANDS } from './post-7.2-commands.ts';
 import { lindex } from './list/lindex.ts';
 import { linsert } from './list/linsert.ts';
 import { llen } from './list/llen.ts';

@@ -43,7 +43,7 @@ export interface MemoryBudget {
   readonly writeBytes: number;
   /** How far one command, transaction or script may exceed `maxmemory`. */
   readonly overshootBytes: number;
-  /** The base of the limits on all client connections together (`session/client-memory.ts`). */
+  /** The base of the limits on all client connections together (`session/connection/client-memory.ts`). */
   readonly clientBytes: number;
   /** The table of keys that client-side caches have read. It counts toward {@link clientBytes}. */
   readonly trackingBytes: number;

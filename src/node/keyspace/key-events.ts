@@ -2,7 +2,7 @@
  * What happens to keys, for whoever listens to it (`notify-keyspace-events`): each event has Redis' name, and is told
  * at the moment and in the order in which Redis tells it.
  *
- * The keyspace itself tells `new`, `expired` and `keymiss`; a command tells its own by `commands/raise.ts`. While
+ * The keyspace itself tells `new`, `expired` and `keymiss`; a command tells its own by `commands/notify.ts`. While
  * nobody has asked for events, one costs one comparison.
  */
 

@@ -16,11 +16,11 @@ import { invariant, unreachable } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { DATABASE_COUNT, ownNameStart } from './databases.ts';
-import { dropDatabase, dropSlot, flushAll } from './dropping.ts';
-import { EFFECT } from './effects.ts';
-import { KeyWalks } from './key-walks.ts';
+import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
+import { EFFECT } from './effects/effects.ts';
+import { KeyWalks } from './key-scan.ts';
 import { KeyspaceCore } from './keyspace-core.ts';
-import { Places } from './places.ts';
+import { Places } from './database-map.ts';
 import {
   HEADER_BYTES,
   type KeyType,
@@ -39,13 +39,13 @@ import {
   type ValueType,
 } from './record.ts';
 import { copy, rename } from './renaming.ts';
-import type { ElementTaker } from './types/element-taker.ts';
+import type { ElementTaker } from './types/element-visitor.ts';
 import { DECLARATIONS } from './types/declarations.ts';
 import type { WatchToken } from './watches.ts';
 
 export type { EncodingLimits } from './encodings.ts';
 export type { KeyType, StringEncoding } from './record.ts';
-export type { ElementTaker } from './types/element-taker.ts';
+export type { ElementTaker } from './types/element-visitor.ts';
 export type { WatchToken } from './watches.ts';
 
 /** Called with each key of a walk: its name, as clients know it, is bytes[start, end). */

@@ -9,8 +9,8 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { ContentDigest, type DigestWords, LIBRARY } from './content-digest.ts';
-import { EFFECT } from './effects.ts';
+import { ContentDigest, type DigestWords, LIBRARY } from './digest/content-digest.ts';
+import { EFFECT } from './effects/effects.ts';
 import type { Store } from './store.ts';
 
 export interface Library {

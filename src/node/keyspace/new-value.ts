@@ -7,9 +7,9 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/listpack-bytes.ts';
-import { readPart } from '#node/data/stream-parts.ts';
-import { ElementRecorder } from './element-recorder.ts';
+import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/list/listpack-bytes.ts';
+import { readPart } from '#node/data/stream/parts.ts';
+import { ElementRecorder } from './effects/element-recorder.ts';
 import { listEncodingAfterGrowing, setEncodingAfterAdd } from './encodings.ts';
 import {
   type CollectionType,
@@ -22,7 +22,7 @@ import {
   VALUE_TYPES,
 } from './record.ts';
 import type { Store } from './store.ts';
-import type { Strings } from './strings.ts';
+import type { Strings } from './types/string/api.ts';
 import { DECLARATIONS } from './types/declarations.ts';
 
 /** Who would add an element that is there already is told so, and discards the value. */
@@ -105,7 +105,7 @@ export class NewValue {
     this.#encoding = listEncodingAfterGrowing(this.#encoding, limits, listpackBytes, this.size);
   }
 
-  /** A part of a stream (node/data/stream-parts.ts); false when it is there, or belongs to nothing. */
+  /** A part of a stream (node/data/stream/parts.ts); false when it is there, or belongs to nothing. */
   addPart(part: ByteRange): boolean {
     const { stream } = this.#store.values;
     if (this.size === 0) stream.open(this.#root);

@@ -2,7 +2,7 @@
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { EFFECT } from './effects.ts';
+import { EFFECT } from './effects/effects.ts';
 import { HEADER_BYTES, KEY_TIME_AT, TYPE_STRING } from './record.ts';
 import type { Store } from './store.ts';
 

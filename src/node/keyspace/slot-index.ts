@@ -9,7 +9,7 @@
 import { TABLE_COUNT } from './databases.ts';
 import type { Arena } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
-import { ExpiryHeap } from './expiry-heap.ts';
+import { ExpiryHeap } from './memory/expiry-heap.ts';
 
 /** Bytes of the root of a table. */
 export const TABLE_ROOT_BYTES = 16;

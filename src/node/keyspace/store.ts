@@ -1,7 +1,7 @@
 /**
  * The keys and values themselves: finding, making, replacing and removing records, with all that hangs on a
  * change: expiry, counts, watches, the digest's marks, the running walk, hazards, and what an undo needs. Which
- * effect a change has is written by those who make it: strings.ts and the facets of the collections.
+ * effect a change has is written by those who make it: string/api.ts and the facets of the collections.
  *
  * A change is about the key located last; `record`, `slot` and `hash` say which, so that finding a key and then
  * changing it looks it up once. Before a record or its collection changes, `beforeChange` is called.
@@ -15,19 +15,19 @@ import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { Table } from '#node/data/table.ts';
-import { AccessTimes } from './access-times.ts';
+import { AccessTimes } from './memory/access-times.ts';
 import { AdmittedKeys } from './admitted-keys.ts';
-import { Conflicts } from './conflicts.ts';
-import { Digest } from './digest.ts';
-import { Discards } from './discards.ts';
-import { letGoFirst } from './dropping.ts';
-import { EFFECT, EffectWriter } from './effects.ts';
+import { Conflicts } from './effects/conflicts.ts';
+import { Digest } from './digest/digest.ts';
+import { Discards } from './memory/lazy-free.ts';
+import { letGoFirst } from './memory/flush.ts';
+import { EFFECT, EffectWriter } from './effects/effects.ts';
 import { defaultLimits } from './encodings.ts';
-import { Hazards } from './hazards.ts';
+import { Hazards } from './effects/hazards.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
-import { LargeValues } from './large-values.ts';
+import { LargeValues } from './transfer/large-values.ts';
 import { Libraries, NO_LIBRARIES } from './libraries.ts';
-import { LookAhead } from './look-ahead.ts';
+import { LookAhead } from './prefetch.ts';
 import {
   type CollectionType,
   ENCODING_SHIFT,
@@ -43,13 +43,13 @@ import {
   type ValueType,
 } from './record.ts';
 import { Records } from './records.ts';
-import { MemoryUse } from './memory-use.ts';
-import { RecordReader } from './record-reader.ts';
+import { MemoryUse } from './memory/memory-use.ts';
+import { RecordReader } from './transfer/record-reader.ts';
 import { SlotIndex } from './slot-index.ts';
 import { DECLARATIONS } from './types/declarations.ts';
-import { UndoLog } from './undo-log.ts';
+import { UndoLog } from './effects/undo-log.ts';
 import { Values } from './values.ts';
-import { Walk } from './walk.ts';
+import { Walk } from './transfer/snapshot-scan.ts';
 import type { Watches } from './watches.ts';
 
 /** Keys up to this length that are not there are remembered for a command. */
@@ -83,7 +83,10 @@ export class Store {
   readonly effects = new ByteWriter(4096);
   readonly recorder = new EffectWriter(this.effects);
   index: SlotIndex;
-  /** Of the keys that lie aside (aside.ts), null when there are none; while these are changed, the other index. */
+  /**
+   * Of the keys that lie aside (transfer/staged-keys.ts), null when there are none; while these are changed, the other
+   * index.
+   */
   beside: SlotIndex | null = null;
   /** Effects are recorded; true on a primary. */
   recording = true;

@@ -5,11 +5,11 @@
  * Commands go to their structure itself, so that each call there has one callee.
  */
 import type { Arena } from '#node/data/arena.ts';
-import { Hash } from '#node/data/hash.ts';
-import { List } from '#node/data/list.ts';
-import { SetValue } from '#node/data/set.ts';
-import { SortedSet } from '#node/data/sorted-set.ts';
-import { Stream } from '#node/data/stream.ts';
+import { Hash } from '#node/data/hash/hash.ts';
+import { List } from '#node/data/list/list.ts';
+import { SetValue } from '#node/data/hash/set.ts';
+import { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
+import { Stream } from '#node/data/stream/stream.ts';
 import {
   type CollectionType,
   TYPE_HASH,

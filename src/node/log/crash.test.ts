@@ -28,7 +28,7 @@ import { parseKeys } from './key-file.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
 import type { RecoveredLog } from './options.ts';
-import { openSnapshots, type SnapshotDirectory } from './snapshot-files.ts';
+import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
 import { SimulatedDisk, systemError } from './testing/simulated-disk.ts';
 
 const SEGMENT_BYTES = 64 * 1024;

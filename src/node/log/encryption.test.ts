@@ -8,13 +8,13 @@ import type { Log } from './log.ts';
 import { openLog } from './open.ts';
 import type { RecoveredLog } from './options.ts';
 import { openSegment, SegmentReader, segmentPath } from './segment.ts';
-import { openSnapshots, type SnapshotDirectory } from './snapshot-files.ts';
+import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
 import {
   FRAME_CONTENT_BYTES,
   frameAt,
   snapshotFileBytes,
   snapshotName,
-} from './snapshot-format.ts';
+} from './snapshot/format.ts';
 import { SimulatedDisk } from './testing/simulated-disk.ts';
 
 const SEGMENT_BYTES = 64 * 1024;

@@ -5,7 +5,7 @@ import type { Entry } from '#node/raft/entry.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
 import type { LogOptions, RecoveredLog } from './options.ts';
-import { openSnapshots, type SnapshotDirectory } from './snapshot-files.ts';
+import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
 import { SimulatedDisk, systemError } from './testing/simulated-disk.ts';
 
 const SEGMENT_BYTES = 64 * 1024;

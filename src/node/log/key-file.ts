@@ -1,11 +1,11 @@
 /**
- * The key file (`#base/key-lines.ts`). The first key encrypts new files, the others are kept for reading: a key is
+ * The key file (`#base/key-file.ts`). The first key encrypts new files, the others are kept for reading: a key is
  * rotated by a new first line, and its line may go once no file names it any more. The file is read again every few
  * seconds; a wrong one never replaces a good one.
  */
 import { createSecretKey } from 'node:crypto';
 import fs from 'node:fs';
-import { readKeyLines } from '#base/key-lines.ts';
+import { readKeyLines } from '#base/key-file.ts';
 import { type Key, KeyRing } from './cipher.ts';
 import { KeyFileError } from './errors.ts';
 

@@ -10,7 +10,7 @@ import { Prng } from '#base/prng.ts';
 import { KeyRing, NO_KEYS } from './cipher.ts';
 import { parseKeys } from './key-file.ts';
 import { openLog } from './open.ts';
-import { openSnapshots } from './snapshot-files.ts';
+import { openSnapshots } from './snapshot/files.ts';
 
 const CHILD = path.join(import.meta.dirname, 'testing', 'kill-child.ts');
 const directories: string[] = [];

@@ -6,7 +6,7 @@ import type { Entry } from '#node/raft/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { KeyRing } from './cipher.ts';
 import type { Files } from './files.ts';
-import type { SnapshotDirectory } from './snapshot-files.ts';
+import type { SnapshotDirectory } from './snapshot/files.ts';
 
 export interface LogOptions {
   /** The log's own directory; made when missing. Only one process may have it open. */

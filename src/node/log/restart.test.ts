@@ -5,8 +5,8 @@ import type { Persist } from '#node/raft/raft.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
 import type { LogOptions, RecoveredLog } from './options.ts';
-import { openSnapshots, type SnapshotDirectory } from './snapshot-files.ts';
-import { frameAt, snapshotName } from './snapshot-format.ts';
+import { openSnapshots, type SnapshotDirectory } from './snapshot/files.ts';
+import { frameAt, snapshotName } from './snapshot/format.ts';
 import { SimulatedDisk } from './testing/simulated-disk.ts';
 
 const SEGMENT_BYTES = 64 * 1024;

@@ -10,7 +10,7 @@
 import { LogCorruptionError, LogWithoutSnapshotError, SnapshotDamagedError } from './errors.ts';
 import type { LogIndex } from './log-index.ts';
 import type { Restart } from './recovery.ts';
-import type { SnapshotDirectory } from './snapshot-files.ts';
+import type { SnapshotDirectory } from './snapshot/files.ts';
 
 /**
  * The entry after which the log has to begin anew, or null when it goes on as it is. Throws

@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { connect as tlsConnect } from 'node:tls';
 import type { ConnectionOptions as TlsConnectionOptions, TLSSocket } from 'node:tls';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { Porters } from '#node/porters/porters.ts';
+import { Porters } from '#node/io-threads/pool.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
 import type { ClientListenerOptions } from './clients.ts';

@@ -1,7 +1,7 @@
 /**
  * The client port, TCP or TLS: accepts connections, hands their bytes to the shard, and sends replies.
  *
- * Where there are porters (`#node/porters`), other threads have the sockets, and do the handshakes.
+ * Where there are porters (`#node/io-threads`), other threads have the sockets, and do the handshakes.
  *
  * Invariants: `open` is called once a connection and `closed` once after it; no handler is called after
  * `closed`; no more than `maxConnections` are open.
@@ -10,11 +10,11 @@ import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import { Connection, type ConnectionIdentity } from './connection.ts';
-import { Entrance, WIDE } from './entrance.ts';
+import { Entrance, WIDE } from './listener.ts';
 import { FRAME_CLIENT, writeFrame } from './frames.ts';
 import { Handshakes } from './handshakes.ts';
-import type { HeldConnection } from './held-connection.ts';
-import type { Introduction, Origin } from './introduction.ts';
+import type { HeldConnection } from './client-socket.ts';
+import type { Introduction, Origin } from './proxy-handshake.ts';
 import { RawStream } from './raw-stream.ts';
 import type { TlsFiles } from './tls-files.ts';
 

@@ -10,9 +10,9 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { invariant } from '#base/invariant.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
-import type { HeldConnection } from './held-connection.ts';
+import type { HeldConnection } from './client-socket.ts';
 import { hostAndPort } from './host-and-port.ts';
-import type { Origin } from './introduction.ts';
+import type { Origin } from './proxy-handshake.ts';
 import { RawStream } from './raw-stream.ts';
 import { StreamWriter } from './stream-writer.ts';
 

@@ -6,7 +6,7 @@
 import { ByteWriter } from '#base/bytes.ts';
 
 export const FRAME_HELLO = 0;
-/** Instead of a hello: this connection is that of one client (introduction.ts). The same, empty, says yes. */
+/** Instead of a hello: this connection is that of one client (proxy-handshake.ts). The same, empty, says yes. */
 export const FRAME_CLIENT = 253;
 /** Says why the link is closed; UTF-8. */
 export const FRAME_REFUSED = 254;

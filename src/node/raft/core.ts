@@ -1,6 +1,6 @@
 /**
  * Core: the state of one member and the transitions that every role shares. What a role does with it is
- * in election.ts, follower.ts, leader.ts, hand-over.ts and reconfigure.ts; raft.ts is the way in.
+ * in election.ts, follower.ts, leader.ts, leadership-transfer.ts and reconfigure.ts; raft.ts is the way in.
  *
  * Invariants: term never falls; a vote in a term never changes; `leadership` exists exactly while the
  * role is leader, `granted` holds votes only while it is pre-candidate or candidate.
@@ -9,10 +9,10 @@ import { invariant } from '#base/invariant.ts';
 import { Durability } from './durability.ts';
 import { ENTRY_CONFIG, type Entry } from './entry.ts';
 import type { HardState } from './hard-state.ts';
-import type { Leadership } from './leadership.ts';
+import type { Leadership } from './leader/leadership.ts';
 import { decodeMembership, MembershipHistory } from './membership.ts';
 import { checkRecovered, type RaftOptions, type Recovered } from './options.ts';
-import { Tally } from './quorum.ts';
+import { Tally } from './leader/quorum.ts';
 import { RaftLog } from './raft-log.ts';
 import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
 

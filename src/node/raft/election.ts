@@ -8,9 +8,9 @@
  * Only a vote request of a hand-over passes: there the leader itself gave its lease up.
  */
 import type { Core } from './core.ts';
-import { lead } from './leader.ts';
+import { lead } from './leader/leader.ts';
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
-import { majorityOf } from './quorum.ts';
+import { majorityOf } from './leader/quorum.ts';
 
 /** The election timeout is over: asks whether it would be elected. */
 export function standIfElectable(core: Core): void {

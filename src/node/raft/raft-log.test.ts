@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import type { Entry } from './entry.ts';
-import { Tally, majorityOf } from './quorum.ts';
+import { Tally, majorityOf } from './leader/quorum.ts';
 import { RaftLog } from './raft-log.ts';
 import { SimulatedDisk } from './testing/simulated-disk.ts';
 import { entry } from './testing/solo.ts';

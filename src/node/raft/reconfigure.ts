@@ -5,7 +5,7 @@
  */
 import type { Core } from './core.ts';
 import { ENTRY_CONFIG } from './entry.ts';
-import { appendOwn, isCaughtUp } from './leader.ts';
+import { appendOwn, isCaughtUp } from './leader/leader.ts';
 import {
   changeMembership,
   encodeMembership,
@@ -13,7 +13,7 @@ import {
   type MembershipOutcome,
   type MembershipRefusal,
 } from './membership.ts';
-import { majorityOf } from './quorum.ts';
+import { majorityOf } from './leader/quorum.ts';
 
 /** Appends the config entry that makes `change`, unless a rule forbids it. */
 export function reconfigure(

@@ -1,10 +1,10 @@
 /** Lists as Redis keeps them: a chain of nodes, each a small row of its own. */
 import { ensure } from './damage.ts';
 import type { RdbInput } from './input.ts';
-import { Listpack } from './listpack.ts';
+import { Listpack } from './encodings/listpack.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
-import { Ziplist } from './ziplist.ts';
+import { Ziplist } from './encodings/ziplist.ts';
 
 /** A node is one element, too large for a row, or a listpack. */
 export const PLAIN_NODE = 1;

@@ -1,14 +1,14 @@
 /**
  * Streams in RDB format: the entries in listpacks, each with the names of the fields that most of its entries have,
- * then what the stream knows of itself, then its groups. It hands out parts (node/data/stream-parts.ts).
+ * then what the stream knows of itself, then its groups. It hands out parts (node/data/stream/parts.ts).
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { StreamId } from '#node/data/stream-id.ts';
-import { PartMaker } from '#node/data/stream-parts.ts';
+import { StreamId } from '#node/data/stream/id.ts';
+import { PartMaker } from '#node/data/stream/parts.ts';
 import { ensure, TooLargeError } from './damage.ts';
 import type { RdbInput } from './input.ts';
-import { Listpack } from './listpack.ts';
+import { Listpack } from './encodings/listpack.ts';
 import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
 

@@ -1,13 +1,13 @@
-/** Writes a stream in RDB format, as Redis has it since 7.0, out of its parts (node/data/stream-parts.ts). */
+/** Writes a stream in RDB format, as Redis has it since 7.0, out of its parts (node/data/stream/parts.ts). */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, equalBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
-import { StreamId } from '#node/data/stream-id.ts';
-import { PART } from '#node/data/stream-parts.ts';
+import { StreamId } from '#node/data/stream/id.ts';
+import { PART } from '#node/data/stream/parts.ts';
 import { writeInteger64, writeLength } from './lengths.ts';
-import { ListpackWriter } from './listpack-writer.ts';
+import { ListpackWriter } from './encodings/listpack-writer.ts';
 
 const ID_BYTES = 16;
 const SAME_FIELDS = 2;

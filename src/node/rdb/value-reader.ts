@@ -7,15 +7,15 @@ import { latin1 } from '#base/bytes.ts';
 import { parseAnyDouble } from '#node/resp/number.ts';
 import { ensure, TooLargeError } from './damage.ts';
 import type { RdbInput } from './input.ts';
-import { Intset } from './intset.ts';
-import { Listpack } from './listpack.ts';
+import { Intset } from './encodings/intset.ts';
+import { Listpack } from './encodings/listpack.ts';
 import { ListpackChain, ZiplistChain } from './lists.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
 import { type CollectionName, RDB_TYPE } from './value-types.ts';
-import { Ziplist } from './ziplist.ts';
-import { Zipmap } from './zipmap.ts';
+import { Ziplist } from './encodings/ziplist.ts';
+import { Zipmap } from './encodings/zipmap.ts';
 
 /** Takes elements of a collection. What may be there once answers whether it was not there yet. */
 export interface CollectionTaker {
@@ -23,7 +23,7 @@ export interface CollectionTaker {
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
   addElement(element: ByteRange): void;
-  /** A part of a stream (node/data/stream-parts.ts). */
+  /** A part of a stream (node/data/stream/parts.ts). */
   addPart(part: ByteRange): boolean;
 }
 

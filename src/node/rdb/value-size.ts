@@ -4,11 +4,11 @@
  */
 import { ensure } from './damage.ts';
 import type { RdbInput } from './input.ts';
-import { Listpack } from './listpack.ts';
+import { Listpack } from './encodings/listpack.ts';
 import { PLAIN_NODE } from './lists.ts';
 import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
-import { Ziplist } from './ziplist.ts';
+import { Ziplist } from './encodings/ziplist.ts';
 
 /** The count of a node that has as many elements or more. */
 const UNCOUNTED = 0xffff;
@@ -48,7 +48,7 @@ export class ValueSizes {
     return elements;
   }
 
-  /** Parts (node/data/stream-parts.ts) of the stream that follows. It is passed. */
+  /** Parts (node/data/stream/parts.ts) of the stream that follows. It is passed. */
   ofStream(type: number): number {
     const input = this.#input;
     const isOld = type === RDB_TYPE.stream;

@@ -3,7 +3,11 @@ import { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import { connectionBytes, type MemoryShare, type MemoryUser } from '#node/session/client-memory.ts';
+import {
+  connectionBytes,
+  type MemoryShare,
+  type MemoryUser,
+} from '#node/session/connection/client-memory.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { answer, needsPrimary } from './requests.ts';
 import type { Sentinel } from './sentinel.ts';

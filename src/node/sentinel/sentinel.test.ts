@@ -1,5 +1,5 @@
 /** What Sentinel clients are told while the primary changes; test/conformance compares answers with a real Sentinel. */
-import { ClientMemory } from '#node/session/client-memory.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';

@@ -10,7 +10,7 @@ import type { Clock } from '#base/clock.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
-import type { ClientMemory } from '#node/session/client-memory.ts';
+import type { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection, Clients } from '#node/shard/ports.ts';
 import type { ServerFacts } from './answers.ts';
 import { SentinelClient } from './sentinel-client.ts';

@@ -27,9 +27,9 @@ import {
   refuse,
   refuseTooEarly,
   refuseUnknown,
-} from './refusals.ts';
+} from './rejections.ts';
 import type { Session } from './session.ts';
-import { LEAVES_AT_ONCE } from './withheld.ts';
+import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
 
 /** Takes in a command as it was sent. */
 export function admit(session: Session, host: SessionHost, args: Arguments): void {

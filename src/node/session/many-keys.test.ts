@@ -1,6 +1,6 @@
 /** Commands with more keys than are fetched ahead at a time, and what comes after them. */
 import { expect, test } from 'vitest';
-import { MOST_KEYS_AHEAD } from '#node/keyspace/look-ahead.ts';
+import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import { TestHost } from './testing/host.ts';
 
 const COUNTS = [1, 2, MOST_KEYS_AHEAD, MOST_KEYS_AHEAD + 1, 3 * MOST_KEYS_AHEAD + 5];

@@ -11,7 +11,7 @@ import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { unitRefusal } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
-import { checkRights, type DeniedAt } from '#node/commands/rights.ts';
+import { checkRights, type DeniedAt } from '#node/commands/permissions.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { KeyNotAdmittedError } from '#node/keyspace/admitted-keys.ts';
@@ -22,12 +22,12 @@ import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import { admitKeys, errorCode } from './checks.ts';
 import type { SessionHost } from './host.ts';
-import type { Push } from './pushes.ts';
-import { ScriptRunner } from './script-runner.ts';
+import type { Push } from './push/pushes.ts';
+import { ScriptRunner } from './scripting/script-runner.ts';
 import type { Session } from './session.ts';
 import { withStoredNames } from './stored-names.ts';
-import { Unit } from './unit.ts';
-import { Waker } from './waker.ts';
+import { Unit } from './execution-unit.ts';
+import { Waker } from './blocking/waker.ts';
 
 const MINUS = 0x2d;
 /** With more than so many a command is timed each time. */

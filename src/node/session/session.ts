@@ -22,15 +22,15 @@ import type { RequestDecoder } from '#node/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { admit, admitKnown } from './admission.ts';
-import { connectionBytes, type MemoryShare, type MemoryUser } from './client-memory.ts';
-import { ClientState } from './client-state.ts';
-import { type ClientConnection, unsentMemory } from './connection.ts';
-import { describeSession } from './describe.ts';
+import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
+import { ClientState } from './connection/client-state.ts';
+import { type ClientConnection, unsentMemory } from './connection/connection.ts';
+import { describeSession } from './connection/client-info.ts';
 import type { SessionHost } from './host.ts';
-import { Input } from './input.ts';
-import { LOOK_AHEAD_EVERY, lookAhead } from './look-ahead.ts';
-import type { Push } from './pushes.ts';
-import { endByError } from './refusals.ts';
+import { Input } from './connection/input.ts';
+import { LOOK_AHEAD_EVERY, lookAhead } from './prefetch.ts';
+import type { Push } from './push/pushes.ts';
+import { endByError } from './rejections.ts';
 
 /** What a client has sent and was not run is never more: its parts have limits of their own. */
 const MOST_UNRUN_BYTES = 2 ** 31 - 1;

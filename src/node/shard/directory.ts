@@ -9,7 +9,7 @@
 import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
 import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
 import type { Raft } from '#node/raft/raft.ts';
-import type { Ownership } from './ownership.ts';
+import type { Ownership } from './slots/ownership.ts';
 
 export interface MemberAddress {
   readonly memberId: string;

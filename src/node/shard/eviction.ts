@@ -1,7 +1,7 @@
 /** Evicting keys (`maxmemory-policy`): by which rules, and what commands leave of it to the ticks of a primary. */
 import type { Clock } from '#base/clock.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
-import { type EvictionRules, isEvictionPolicy } from '#node/keyspace/eviction.ts';
+import { type EvictionRules, isEvictionPolicy } from '#node/keyspace/memory/eviction.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 
 const KEYS_IN_A_STEP = 50;

@@ -17,22 +17,22 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { EntryApplier, type EntryApplierEvents, durableLog } from './entry-applier.ts';
-import { FormatEntries } from './format-level.ts';
-import { Batches } from './batches.ts';
-import { Checkpoints } from './checkpoints.ts';
+import { EntryApplier, type EntryApplierEvents, durableLog } from './replication/entry-applier.ts';
+import { FormatEntries } from './replication/format-level.ts';
+import { Batches } from './replication/batches.ts';
+import { Checkpoints } from './snapshots/checkpoints.ts';
 import { standDelayOf } from './configure.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
-import { Convergence } from './convergence.ts';
+import { Convergence } from './replication/convergence.ts';
 import { evictOver } from './eviction.ts';
 import { Expiry } from './expiry.ts';
-import { Generations } from './generations.ts';
-import type { HandOverRequest, HandOverResult } from './hand-over.ts';
-import { Lags } from './lags.ts';
-import { encodeSettings, KIND_SETTINGS, type Settings } from './payload.ts';
-import { type RefusedUser, usersOf } from './users.ts';
+import { Generations } from './replication/generations.ts';
+import type { HandOverRequest, HandOverResult } from './replication/switchover.ts';
+import { Lags } from './replication/lags.ts';
+import { encodeSettings, KIND_SETTINGS, type Settings } from './replication/payload.ts';
+import { type RefusedUser, usersOf } from './clients/users.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
-import type { Ownership } from './ownership.ts';
+import type { Ownership } from './slots/ownership.ts';
 import {
   PEER_FRAME_COMPARE,
   PEER_FRAME_MESSAGE,
@@ -41,15 +41,15 @@ import {
   PEER_FRAME_READERS,
   PEER_FRAME_SNAPSHOT,
 } from './ports.ts';
-import { Proposals } from './proposals.ts';
-import { PulseWatch } from './pulse-watch.ts';
-import { RaftFrames } from './raft-frames.ts';
-import { READERS_MS } from './readers.ts';
-import { Readership } from './readership.ts';
+import { Proposals } from './replication/proposals.ts';
+import { PulseWatch } from './replication/heartbeat-watch.ts';
+import { RaftFrames } from './replication/raft-frames.ts';
+import { READERS_MS } from './replication/readers.ts';
+import { Readership } from './replication/format-negotiation.ts';
 import { Role } from './role.ts';
-import { ServingHost } from './serving.ts';
-import { SlotMoves } from './slot-moves.ts';
-import type { Snapshots } from './snapshots.ts';
+import { ServingHost } from './clients/serving.ts';
+import { SlotMoves } from './slots/migration.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** Keys and elements freed, and looked at for compaction, in a tick: half a millisecond each. */
 const SLICE_ELEMENTS = 2000;

@@ -6,9 +6,9 @@ import type { CommandIndex } from '#node/commands/command-index.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import type { LuaParts, SessionLimits } from '#node/session/host.ts';
-import type { MemberEvents } from './events.ts';
+import type { MemberEvents } from './info/events.ts';
 import type { MemberIdentity } from './identity.ts';
-import type { Ownership } from './ownership.ts';
+import type { Ownership } from './slots/ownership.ts';
 import type { Disk, Forwarder, Peers, Pulse, SnapshotFiles } from './ports.ts';
 
 /** Why the member does or does not run commands. */

@@ -4,7 +4,7 @@
  */
 import type { Entry } from '#node/raft/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
-import type { ClientConnection } from '#node/session/connection.ts';
+import type { ClientConnection } from '#node/session/connection/connection.ts';
 
 export type { ClientConnection };
 
@@ -132,10 +132,10 @@ export const PEER_FRAME_SNAPSHOT = 3;
 export const PEER_FRAME_READERS = 4;
 /** The answer, again and again: Raft's message of a commit. Ignored by the same. */
 export const PEER_FRAME_COMMIT = 5;
-/** A message for subscribers (relays.ts); only to those whose hello says that they take it. */
+/** A message for subscribers (clients/pubsub-relay.ts); only to those whose hello says that they take it. */
 export const PEER_FRAME_MESSAGE = 6;
 
-/** Between the primaries of two shards, about slots that move (`#node/moves/frames.ts`). */
+/** Between the primaries of two shards, about slots that move (`#node/migration/frames.ts`). */
 export const PEER_FRAME_MOVE = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;

@@ -7,8 +7,8 @@
  * - after a step-down the keyspace is what the log holds, or is being read anew (W6).
  */
 import { invariant } from '#base/invariant.ts';
-import type { Checkpoints } from './checkpoints.ts';
-import { HandOver, type HandOverRequest, type HandOverResult } from './hand-over.ts';
+import type { Checkpoints } from './snapshots/checkpoints.ts';
+import { HandOver, type HandOverRequest, type HandOverResult } from './replication/switchover.ts';
 import type { Member } from './member.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 

@@ -1,7 +1,7 @@
 /** What only tests may do to a member: the port of CONFIG and DEBUG (`enable-test-commands`). */
 import type { TestPort } from '#node/commands/node-port.ts';
 import type { Member } from './member.ts';
-import type { ServingHost } from './serving.ts';
+import type { ServingHost } from './clients/serving.ts';
 
 export class TestCommands implements TestPort {
   scriptsMayDebug = false;

@@ -4,7 +4,7 @@
  * Invariant: `waiting` is in order, nothing in it overlaps, and all of it comes after `next`.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { PartTaker } from '#node/keyspace/record-taker.ts';
+import type { PartTaker } from '#node/keyspace/transfer/record-visitor.ts';
 
 /** Elements [first, end), in the list at `root`; 0 when nothing is loaded. */
 interface Waiting {

@@ -12,7 +12,7 @@ import {
   type DigestPlace,
   type DigestWords,
   newPlace,
-} from '#node/keyspace/content-digest.ts';
+} from '#node/keyspace/digest/content-digest.ts';
 import {
   CHUNK_BYTES,
   type CollectionType,
@@ -23,10 +23,10 @@ import {
   type ValueType,
   LONGEST_BYTES,
 } from '#node/keyspace/record.ts';
-import type { PartTaker, RecordHead } from '#node/keyspace/record-taker.ts';
+import type { PartTaker, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
 import type { ElementSource } from '#node/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-taker.ts';
+import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
 import {
   ENCODING_SHIFT,
   EXPIRES,

@@ -5,11 +5,11 @@
  * When it throws, the keyspace holds a part of the file: the caller clears it.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { digestText } from '#node/keyspace/content-digest.ts';
+import { digestText } from '#node/keyspace/digest/content-digest.ts';
 import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
 import { digestOfLibraries } from '#node/keyspace/libraries.ts';
-import type { PartTaker } from '#node/keyspace/record-taker.ts';
+import type { PartTaker } from '#node/keyspace/transfer/record-visitor.ts';
 import { BlockReader } from './block-reader.ts';
 import {
   BLOCK_DATA,

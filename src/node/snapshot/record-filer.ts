@@ -5,7 +5,7 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { newPlace } from '#node/keyspace/content-digest.ts';
+import { newPlace } from '#node/keyspace/digest/content-digest.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
 import {
   CHUNK_BYTES,
@@ -16,8 +16,8 @@ import {
   TYPE_SORTED_SET,
   TYPE_STRING,
 } from '#node/keyspace/record.ts';
-import type { RecordHead, RecordTaker } from '#node/keyspace/record-taker.ts';
-import type { LargeValue } from '#node/keyspace/walk-visitor.ts';
+import type { RecordHead, RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import type { LargeValue } from '#node/keyspace/transfer/scan-visitor.ts';
 import type { FileWriter } from './file-writer.ts';
 import type { KeyedHead, RecordWriter } from './record-writer.ts';
 

@@ -4,13 +4,13 @@
  * Invariant: while a part is open, the digest is at the key of its value, and the part's op is the last in the block.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { ContentDigest } from '#node/keyspace/content-digest.ts';
+import { ContentDigest } from '#node/keyspace/digest/content-digest.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
-import type { RecordReader } from '#node/keyspace/record-reader.ts';
-import type { RecordHead } from '#node/keyspace/record-taker.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-taker.ts';
+import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
+import type { RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
+import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import type { LargeValue, WalkVisitor } from '#node/keyspace/walk-visitor.ts';
+import type { LargeValue, WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 import type { BlockWriter } from './block-writer.ts';
 import {
   ENCODING_SHIFT,

@@ -4,7 +4,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { KeyspaceCore } from '#node/keyspace/keyspace-core.ts';
-import type { Walk } from '#node/keyspace/walk.ts';
+import type { Walk } from '#node/keyspace/transfer/snapshot-scan.ts';
 import { FileWriter } from './file-writer.ts';
 import type { SnapshotHead } from './format.ts';
 

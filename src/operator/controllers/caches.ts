@@ -1,10 +1,10 @@
 /** The caches of what is watched, with their indexes. */
-import { Cache } from '#operator/kube/cache.ts';
-import { listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { LABELS } from '#operator/resources/names.ts';
-import { INDEX, WATCHED } from './world.ts';
-import type { WatchedKind } from './world.ts';
+import { Cache } from '#kube/cache.ts';
+import { listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { LABELS } from '#api/names.ts';
+import { INDEX, WATCHED } from './context.ts';
+import type { WatchedKind } from './context.ts';
 
 export function emptyCaches(): Record<WatchedKind, Cache> {
   const caches = WATCHED.map((kind) => [kind, new Cache(indexersOf(kind))]);

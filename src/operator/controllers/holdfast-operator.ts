@@ -2,28 +2,28 @@
  * Puts the parts together: a Reflector for each watched kind and namespace, a queue for each of our kinds,
  * and who is looked at when something changes. Handlers of changes only enqueue keys.
  */
-import type { Kind } from '#operator/api/kinds.ts';
+import type { Kind } from '#api/kinds.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
 import { MemoryClusterController } from '#operator/controllers/memorycluster/controller.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { SnapshotController } from '#operator/controllers/snapshot/controller.ts';
 import { UserController } from '#operator/controllers/user/controller.ts';
-import { Applier } from '#operator/kube/apply.ts';
-import { errorCode, errorMessage, isConflict } from '#operator/kube/errors.ts';
-import type { Metrics } from '#operator/kube/metrics.ts';
-import { keyOf, listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { OperatorProcess } from '#operator/kube/operator-process.ts';
-import type { Parts, ProcessOptions } from '#operator/kube/operator-process.ts';
-import { Recorder } from '#operator/kube/recorder.ts';
-import { Reflector } from '#operator/kube/reflector.ts';
-import type { ChangeListener } from '#operator/kube/reflector.ts';
-import { WorkQueue } from '#operator/kube/workqueue.ts';
-import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#operator/resources/names.ts';
+import { Applier } from '#kube/apply.ts';
+import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
+import type { Metrics } from '#operator/runtime/metrics.ts';
+import { keyOf, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { OperatorProcess } from '#operator/runtime/operator-process.ts';
+import type { Parts, ProcessOptions } from '#operator/runtime/operator-process.ts';
+import { Recorder } from '#operator/runtime/recorder.ts';
+import { Reflector } from '#kube/reflector.ts';
+import type { ChangeListener } from '#kube/reflector.ts';
+import { WorkQueue } from '#operator/runtime/workqueue.ts';
+import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { emptyCaches } from './caches.ts';
 import { SecretReader } from './secrets.ts';
-import { clustersOfUser, INDEX, WATCHED } from './world.ts';
-import type { WatchedKind, World } from './world.ts';
+import { clustersOfUser, INDEX, WATCHED } from './context.ts';
+import type { WatchedKind, World } from './context.ts';
 
 export interface HoldfastOptions extends ProcessOptions {
   readonly operator: OperatorConfig;

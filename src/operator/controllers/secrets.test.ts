@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ApiError } from '#operator/kube/errors.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { ApiError } from '#kube/errors.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { OWN_SECRET_MS, SecretReader, secretText } from './secrets.ts';
 
 function secret(ownerUid: string, text = 'x'): KubeObject {

@@ -3,11 +3,11 @@
  * kept for a while: ours for long (nobody else writes them, a deleted one is found on the next read), those
  * that users refer to for as long as a rotation may take to be noticed. Whoever reads keeps looking.
  */
-import { ownedBy } from '#operator/kube/apply.ts';
-import type { KubeClient } from '#operator/kube/client.ts';
-import { isNotFound } from '#operator/kube/errors.ts';
-import { isRecord } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { ownedBy } from '#kube/apply.ts';
+import type { KubeClient } from '#kube/client.ts';
+import { isNotFound } from '#kube/errors.ts';
+import { isRecord } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 /** How long a read is good for. */
 export const OWN_SECRET_MS = 300_000;

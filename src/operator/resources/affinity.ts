@@ -3,7 +3,7 @@
  * scheduler's: a volume waits for its first consumer, so the pod decides where the data will be for good.
  */
 import type { ZoneSpread } from '#operator/topology/zones.ts';
-import { LABELS } from './names.ts';
+import { LABELS } from '#api/names.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const HOST = 'kubernetes.io/hostname';

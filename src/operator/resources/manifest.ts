@@ -2,12 +2,12 @@
  * What all desired objects share: labels, selectors, owner. The objects are plain JSON with exactly the
  * fields that the operator owns, for server-side apply: a field left out belongs to somebody else.
  */
-import { API_VERSION } from '#operator/api/kinds.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
-import type { OwnerReference } from '#operator/api/object.ts';
+import { API_VERSION } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { OwnerReference } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { APP_NAME, LABELS, OPERATOR_NAME } from './names.ts';
-import type { Place } from './names.ts';
+import { APP_NAME, LABELS, OPERATOR_NAME } from '#api/names.ts';
+import type { Place } from '#api/names.ts';
 
 /** A cluster as its objects see it. */
 export interface ClusterContext extends Place {

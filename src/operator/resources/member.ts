@@ -6,7 +6,7 @@
  * changes no hash. The pods pass Pod Security `restricted`.
  */
 import type { Options } from '#node/config/options.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { affinity } from './affinity.ts';
@@ -34,7 +34,7 @@ import {
   PORT_NAMES,
   PULSE_PORT,
   servingSecretName,
-} from './names.ts';
+} from '#api/names.ts';
 import { contentHash } from './content-hash.ts';
 import { nodeArguments } from './node-arguments.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';

@@ -1,8 +1,8 @@
 import { assert, integer, property } from 'fast-check';
 import { expect, test } from 'vitest';
-import { API_VERSION } from '#operator/api/kinds.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
-import { parseManifest } from '#operator/api/parse.ts';
+import { API_VERSION } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { parseManifest } from '#api/schema/parse.ts';
 import {
   dataResources,
   LEAST_DATA_MEMORY_BYTES,

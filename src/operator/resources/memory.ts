@@ -6,8 +6,8 @@
  * maxmemory plus everything else stays below the limit; a volume holds two images and the log.
  */
 import { maxmemoryFor } from '#node/config/budget.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
-import { formatBytes, parseQuantity } from '#operator/api/quantity.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
 
 const MIB = 2 ** 20;
 /** What a member can address, without what it keeps free of that. */

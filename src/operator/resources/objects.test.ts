@@ -2,9 +2,9 @@ import { checkServerIdentity } from 'node:tls';
 import type { PeerCertificate } from 'node:tls';
 import { assert, property, stringMatching } from 'fast-check';
 import { expect, test } from 'vitest';
-import { API_VERSION } from '#operator/api/kinds.ts';
-import { parseManifest } from '#operator/api/parse.ts';
-import { isName } from '#operator/api/rules.ts';
+import { API_VERSION } from '#api/kinds.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import { isName } from '#api/schema/rules.ts';
 import { clusterMembers, shardName } from '#operator/topology/members.ts';
 import type { ClusterContext } from './manifest.ts';
 import { replicaSelector, selectorText } from './manifest.ts';
@@ -27,7 +27,7 @@ import {
   primaryServiceName,
   servingNames,
   servingSecretName,
-} from './names.ts';
+} from '#api/names.ts';
 import { disruptionBudget, networkPolicy, reachableFrom, serviceAccount } from './policies.ts';
 import {
   caConfigMap,

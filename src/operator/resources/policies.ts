@@ -1,6 +1,6 @@
 /** What keeps a cluster safe from others: disruption budgets, the network policy, the ServiceAccount. */
-import { OPEN_ACCESS } from '#operator/api/acl.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
+import { OPEN_ACCESS } from '#api/acl.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
 import { clusterSelector, ownedMetadata, shardLabels, withoutEmpty } from './manifest.ts';
 import {
@@ -12,7 +12,7 @@ import {
   PEER_PORT,
   PULSE_PORT,
   SENTINEL_PORT,
-} from './names.ts';
+} from '#api/names.ts';
 import { hasSentinel } from './services.ts';
 
 /**

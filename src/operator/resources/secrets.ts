@@ -1,5 +1,5 @@
 /** Secrets and ConfigMaps of a cluster: certificates, how to connect, who the first members were. */
-import type { Json } from '#operator/api/object.ts';
+import type { Json } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
 import { memberLabels, ownedMetadata, shardLabels } from './manifest.ts';
@@ -12,7 +12,7 @@ import {
   LABELS,
   peerTlsSecretName,
   servingSecretName,
-} from './names.ts';
+} from '#api/names.ts';
 import { primaryHost } from './services.ts';
 
 /** A certificate and its key, PEM. */

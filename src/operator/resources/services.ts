@@ -2,7 +2,7 @@
  * The Services of a cluster: for clients, for members, for the primary of a single shard, and one for each data member,
  * so that clients find it at the same address when its pod was made again.
  */
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { clusterLabels, clusterSelector, memberLabels, ownedMetadata } from './manifest.ts';
@@ -19,7 +19,7 @@ import {
   PULSE_PORT,
   SENTINEL_PORT,
   serviceHost,
-} from './names.ts';
+} from '#api/names.ts';
 
 /** The Services of the cluster as a whole. */
 export function services(context: ClusterContext): readonly Manifest[] {

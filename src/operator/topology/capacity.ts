@@ -2,7 +2,7 @@
  * Does the data fit into fewer shards, or into smaller members, and how many shards does it want? By what primaries say
  * that it takes. What is left free is for what is written meanwhile, and for slots that are larger than others. Pure.
  */
-import type { MemberStatus } from '#operator/nodeclient/wire.ts';
+import type { MemberStatus } from '#admin-client/wire.ts';
 
 type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'>;
 

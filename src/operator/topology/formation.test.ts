@@ -1,6 +1,6 @@
 /** What both the operator and local mode decide of a shard, from what its members say. */
 import { expect, test } from 'vitest';
-import type { BootstrapRecord, MemberStatus } from '#operator/nodeclient/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { primaryOf, type SeenMember, type ShardFacts, type ShardView, viewShard } from './shard.ts';
 
 const NAMES = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];

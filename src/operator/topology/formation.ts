@@ -6,8 +6,8 @@
  * record no other is made, and nobody whom it does not name is bootstrapped, not even when every disk of the shard is
  * lost. Creating the record is what decides; everything before may be repeated.
  */
-import { andMore } from '#operator/api/and-more.ts';
-import type { BootstrapRecord, MemberStatus } from '#operator/nodeclient/wire.ts';
+import { andMore } from '#api/truncated-list.ts';
+import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { leaderAmong } from './membership.ts';
 import type { SeenMember, ShardFacts } from './shard.ts';
 

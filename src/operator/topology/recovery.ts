@@ -6,8 +6,8 @@
  * shard, member and the last entry of that member's log, as they are shown here: a wrong or an old one fits nobody.
  */
 import { generationOf } from '#base/generation.ts';
-import { andMore } from '#operator/api/and-more.ts';
-import type { MemberStatus, RecoverRequest } from '#operator/nodeclient/wire.ts';
+import { andMore } from '#api/truncated-list.ts';
+import type { MemberStatus, RecoverRequest } from '#admin-client/wire.ts';
 import { leaderAmong } from './membership.ts';
 import { slotsLeftFor } from './resharding.ts';
 import type { SeenMember, ShardView } from './shard.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberStatus, MovesStatus } from '#operator/nodeclient/wire.ts';
+import type { MemberStatus, MovesStatus } from '#admin-client/wire.ts';
 import { type MovingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
 
 const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };

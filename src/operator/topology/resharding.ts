@@ -3,9 +3,9 @@
  * what the shards' logs say. The primaries move the slots; who asks them may end at any moment. Pure.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { MovesStatus } from '#operator/nodeclient/wire.ts';
+import type { MovesStatus } from '#admin-client/wire.ts';
 import { balance, countSlots, type Gift, type Owner, slotsToMove } from './balance.ts';
-import { type Division, giftsTowards, isFor } from './division.ts';
+import { type Division, giftsTowards, isFor } from './slot-assignment.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import { parseSlotRange, type SlotRange } from './slots.ts';
 

@@ -3,7 +3,7 @@
  * rises. They are kept before any shard is given them, so that every shard gets the same content under the same
  * revision, whenever the operator is killed. Pure; the operator and local mode both go by it.
  */
-import type { MemberStatus, Settings, UserSetting } from '#operator/nodeclient/wire.ts';
+import type { MemberStatus, Settings, UserSetting } from '#admin-client/wire.ts';
 import type { ShardView } from './shard.ts';
 
 /** A user that is there, as far as it is usable. */

@@ -2,7 +2,7 @@
  * One shard as its members tell of it, and what it needs next. Pure; the operator and local mode both go by it, and
  * differ only in how they start members and ask them.
  */
-import type { BootstrapRecord, MemberStatus } from '#operator/nodeclient/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { type FormationStep, nextFormationStep } from './formation.ts';
 import type { Member } from './members.ts';
 import { leaderAmong, type MembershipStep, nextMembershipStep, seating } from './membership.ts';

@@ -6,7 +6,7 @@
  * was taken away stays.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { BootstrapRecord } from '#operator/nodeclient/wire.ts';
+import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { countSlots } from './balance.ts';
 import { shardName, shardNames, shardNumber } from './members.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';

@@ -6,7 +6,7 @@
  * members spread before log members, and first primaries over the shards. The same input gives the
  * same zones.
  */
-import { andMore } from '#operator/api/and-more.ts';
+import { andMore } from '#api/truncated-list.ts';
 import type { Member } from './members.ts';
 import { shardNumber } from './members.ts';
 

@@ -1,7 +1,7 @@
 /** The RDB readers under damaged input with a correct checksum: RESTORE payloads and whole files. */
 import { expect, test } from 'vitest';
-import { RdbCorruptError } from '#backup/convert/rdb-corrupt-error.ts';
-import { RdbReader } from '#backup/convert/rdb-reader.ts';
+import { RdbCorruptError } from '#backup/convert/rdb/corrupt-error.ts';
+import { RdbReader } from '#backup/convert/rdb/reader.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#node/commands/testing/engine.ts';

@@ -1,9 +1,9 @@
 /** One fuzzing connection. It sends single commands, pipelines, transactions and scripts, and ignores the replies. */
 import { slotOfKey } from '#base/slot.ts';
 import { utf8 } from '#base/bytes.ts';
-import type { SimConnection } from '../../sim/client.ts';
-import type { SimMember } from '../../sim/member.ts';
-import type { SimShard } from '../../sim/shard.ts';
+import type { SimConnection } from '../../sim/clients/client.ts';
+import type { SimMember } from '../../sim/parts/member.ts';
+import type { SimShard } from '../../sim/parts/shard.ts';
 import type { Dice } from '../dice.ts';
 import type { Generator } from './generator.ts';
 import { LIBRARY_NAMES, library, scriptCall } from './scripts.ts';

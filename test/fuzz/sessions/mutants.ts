@@ -41,7 +41,7 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
     name: 'compile-in-paused-interpreter',
     patches: [
       {
-        file: 'src/node/session/script-cache.ts',
+        file: 'src/node/session/scripting/script-cache.ts',
         find: 'if (this.#engine?.paused === true) this.#drop();',
         replace: '',
       },

@@ -6,9 +6,9 @@
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Member } from '#node/shard/member.ts';
-import { ask } from '../../sim/ask.ts';
-import { SimCluster } from '../../sim/cluster.ts';
-import type { SimShard } from '../../sim/shard.ts';
+import { ask } from '../../sim/clients/ask.ts';
+import { SimCluster } from '../../sim/parts/cluster.ts';
+import type { SimShard } from '../../sim/parts/shard.ts';
 import { FuzzClient, TAG_SLOTS, type Tools } from './client.ts';
 import { Dice } from '../dice.ts';
 import { Generator } from './generator.ts';

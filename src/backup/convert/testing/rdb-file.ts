@@ -1,13 +1,13 @@
 /** Makes RDB files byte by byte, as other servers and old versions write them, for tests. */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
-import { OPCODE } from '#backup/convert/rdb-opcodes.ts';
-import { planRdb, writeRdb } from '#backup/convert/rdb-export.ts';
-import type { RdbVersion } from '#backup/convert/rdb-plan.ts';
-import { RdbReader, type RdbTarget } from '#backup/convert/rdb-reader.ts';
+import { OPCODE } from '#backup/convert/rdb/opcodes.ts';
+import { planRdb, writeRdb } from '#backup/convert/rdb/export.ts';
+import type { RdbVersion } from '#backup/convert/rdb/export-plan.ts';
+import { RdbReader, type RdbTarget } from '#backup/convert/rdb/reader.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
-import type { RdbContent } from '#backup/convert/rdb-content.ts';
+import type { RdbContent } from '#backup/convert/rdb/content.ts';
 import type { LibraryMap } from '#node/keyspace/libraries.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';

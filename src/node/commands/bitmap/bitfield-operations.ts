@@ -1,5 +1,5 @@
 /** What BITFIELD and BITFIELD_RO do: integers of any width, read, set and counted up within a string. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { sizeAllowed } from '#node/commands/string/size-limit.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteReader } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { EFFECT } from '#node/keyspace/effects.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
 
 test('SETBIT logs the byte that changes, and nothing when none does', () => {
   const engine = new Engine();

@@ -1,7 +1,7 @@
 /** BITOP: AND, OR, XOR or NOT of whole strings, into a key. */
 import { viewOf } from '#base/copy.ts';
 import { mayWrite } from '#node/commands/memory-limits.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import type { Arguments } from '#node/resp/arguments.ts';

@@ -1,5 +1,5 @@
 /** SETBIT: changes one bit of a string, and logs the byte that it is in. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { sizeAllowed } from '#node/commands/string/size-limit.ts';

@@ -1,6 +1,6 @@
 /** What EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT have in common. */
 import { readTime, type TimeForm } from '#node/commands/expiry.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -1,7 +1,7 @@
 /** COPY: copies a value to another key, which may be in another database. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { mayWrite } from '#node/commands/memory-limits.ts';
-import { raiseOn } from '#node/commands/raise.ts';
+import { raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { sizeOfFound } from '#node/commands/value-size.ts';
 import { ERRORS } from '#node/resp/errors.ts';

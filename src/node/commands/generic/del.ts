@@ -1,6 +1,6 @@
 /** DEL: deletes keys. UNLINK does the same. */
 import { countKeys } from '#node/commands/each-key.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 export function deleteKeys(context: CommandContext): void {

@@ -1,7 +1,7 @@
 /** What RENAME, RENAMENX and COPY do to their two keys. */
 import { equalBytes } from '#base/bytes.ts';
 import { mayGrow } from '#node/commands/memory-limits.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 

@@ -1,6 +1,6 @@
 /** MOVE: takes a key to another database, of which a cluster has none. */
 import { readDatabase } from '#node/commands/database-argument.ts';
-import { raise, raiseOn } from '#node/commands/raise.ts';
+import { raise, raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 

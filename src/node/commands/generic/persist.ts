@@ -1,5 +1,5 @@
 /** PERSIST: takes a key's expiry away. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run(context: CommandContext): void {

@@ -1,5 +1,5 @@
 /** RESTORE: makes a key of what DUMP gave, here or in a Redis. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
 import { isPayload, readPayload } from '#node/rdb/payload.ts';

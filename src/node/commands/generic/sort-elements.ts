@@ -6,9 +6,9 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes, latin1 } from '#base/bytes.ts';
 import { mayHoldKeys, mayStore } from '#node/commands/memory-limits.ts';
-import { raiseStored } from '#node/commands/raise.ts';
+import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
-import { mayReadAnyKey } from '#node/commands/rights.ts';
+import { mayReadAnyKey } from '#node/commands/permissions.ts';
 import type { ArgumentDoc, CommandContext, KeySpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -6,7 +6,7 @@
 import { answerOrBlock, timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { CopiesAwaited } from './copies-awaited.ts';
+import { CopiesAwaited } from './await-replication.ts';
 
 function run(context: CommandContext): void {
   const { args, reply, node, session } = context;

@@ -1,5 +1,5 @@
 /** Distances on earth in metres, by the haversine formula on a ball, as Redis reckons them. */
-import type { Place } from './place-score.ts';
+import type { Place } from './position-score.ts';
 
 const RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { distanceBetween } from './distance.ts';
-import { type Place, placeOfScore, scoreOfPlace } from './place-score.ts';
+import { type Place, placeOfScore, scoreOfPlace } from './position-score.ts';
 
 function sicily(): Engine {
   const engine = new Engine();

@@ -1,11 +1,11 @@
 /** GEOADD: gives members places, as scores of a sorted set. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { type Place, scoreOfPlace } from './place-score.ts';
-import { readPlace } from './place-arguments.ts';
+import { type Place, scoreOfPlace } from './position-score.ts';
+import { readPlace } from './position-arguments.ts';
 
 const NX = 1;
 const XX = 2;

@@ -3,8 +3,8 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceBetween } from './distance.ts';
-import type { Place } from './place-score.ts';
-import { findPlace, metresOfUnit, replyDistance, UNIT_ARGUMENT } from './place-arguments.ts';
+import type { Place } from './position-score.ts';
+import { findPlace, metresOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
 
 const one: Place = { longitude: 0, latitude: 0 };
 const other: Place = { longitude: 0, latitude: 0 };

@@ -1,8 +1,8 @@
 /** GEOHASH: the geohash strings of members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
-import { findPlace } from './place-arguments.ts';
-import { geohashString, type Place } from './place-score.ts';
+import { findPlace } from './position-arguments.ts';
+import { geohashString, type Place } from './position-score.ts';
 
 const place: Place = { longitude: 0, latitude: 0 };
 

@@ -1,8 +1,8 @@
 /** GEOPOS: where members are. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
-import type { Place } from './place-score.ts';
-import { findPlace, replyPlace } from './place-arguments.ts';
+import type { Place } from './position-score.ts';
+import { findPlace, replyPlace } from './position-arguments.ts';
 
 const place: Place = { longitude: 0, latitude: 0 };
 

@@ -1,6 +1,6 @@
 /** GEORADIUS_RO: GEORADIUS that cannot store. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { UNIT_ARGUMENT } from './place-arguments.ts';
+import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import { GEORADIUS_COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
 

@@ -1,6 +1,6 @@
 /** GEORADIUSBYMEMBER_RO: GEORADIUSBYMEMBER that cannot store. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { UNIT_ARGUMENT } from './place-arguments.ts';
+import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import { COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
 

@@ -1,6 +1,6 @@
 /** GEORADIUSBYMEMBER: places within a circle about a member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { UNIT_ARGUMENT } from './place-arguments.ts';
+import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import {
   COUNT_ARGUMENT,

@@ -1,7 +1,7 @@
 /** How COMMAND DOCS describes the arguments that searches of places share. */
 import type { ArgumentDoc, KeySpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
-import { UNIT_ARGUMENT } from './place-arguments.ts';
+import { UNIT_ARGUMENT } from './position-arguments.ts';
 
 /** Middle and shape of GEOSEARCH and GEOSEARCHSTORE. */
 export const AREA_ARGUMENTS: readonly ArgumentDoc[] = [

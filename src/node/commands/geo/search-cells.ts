@@ -10,7 +10,7 @@ import {
   scoreOfSteps,
   stepOf,
   stepStart,
-} from './place-score.ts';
+} from './position-score.ts';
 
 /** Half of the earth's circumference on a web map. */
 const HALF_ROUND = 20037726.37;

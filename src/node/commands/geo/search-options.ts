@@ -2,7 +2,7 @@
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Shape } from './distance.ts';
-import { findPlace, metresOfUnit, readPlace } from './place-arguments.ts';
+import { findPlace, metresOfUnit, readPlace } from './position-arguments.ts';
 
 /** What a command of the family is. */
 export interface SearchForm {

@@ -1,14 +1,14 @@
 /** Searches of places: what is within a circle or a rectangle, sorted by distance, replied or stored. */
 import { mayStore } from '#node/commands/memory-limits.ts';
-import { raiseStored } from '#node/commands/raise.ts';
+import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { distanceWithin } from './distance.ts';
-import { type Place, placeOfScore } from './place-score.ts';
-import { replyDistance, replyPlace } from './place-arguments.ts';
+import { type Place, placeOfScore } from './position-score.ts';
+import { replyDistance, replyPlace } from './position-arguments.ts';
 import { SearchCells } from './search-cells.ts';
 import { type SearchForm, SearchOptions } from './search-options.ts';
 

@@ -1,6 +1,6 @@
 /** What HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT do. */
 import type { TimeForm } from '#node/commands/expiry.ts';
-import { raise, raiseShrunk } from '#node/commands/raise.ts';
+import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -1,5 +1,5 @@
 /** HDEL: removes fields. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash } from './find-hash.ts';
 

@@ -1,5 +1,5 @@
 /** HGETDEL: replies with fields and deletes them. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
 import { findHash, replyFieldValue } from './find-hash.ts';

@@ -1,6 +1,6 @@
 /** HGETEX: replies with fields and changes their expiry. */
 import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
-import { raise, raiseShrunk } from '#node/commands/raise.ts';
+import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import {
   expireField,

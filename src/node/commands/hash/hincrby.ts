@@ -1,6 +1,6 @@
 /** HINCRBY: adds an integer to a field. */
 import { putInteger } from '#node/commands/integer-text.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { addInt64, type Int64, parseInt64 } from '#node/resp/number.ts';

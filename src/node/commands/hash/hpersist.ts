@@ -1,5 +1,5 @@
 /** HPERSIST: takes the expiry away from fields. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { expireField, FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
 import { findHash } from './find-hash.ts';

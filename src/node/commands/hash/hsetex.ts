@@ -1,6 +1,6 @@
 /** HSETEX: sets fields with an expiry and conditions. */
 import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
-import { raise, raiseShrunk } from '#node/commands/raise.ts';
+import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findFieldAnew, readFieldTime } from './field-arguments.ts';

@@ -1,5 +1,5 @@
 /** HSETNX: sets a field if it is not there. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash, setField } from './find-hash.ts';
 

@@ -1,5 +1,5 @@
 /** What HSET and its old name HMSET do. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHash, setField } from './find-hash.ts';

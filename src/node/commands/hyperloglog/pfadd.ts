@@ -1,5 +1,5 @@
 /** PFADD: adds elements to a HyperLogLog. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';

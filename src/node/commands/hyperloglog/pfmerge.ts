@@ -1,5 +1,5 @@
 /** PFMERGE: makes one HyperLogLog of several. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';

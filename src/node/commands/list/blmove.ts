@@ -2,7 +2,7 @@
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readEnd } from './find-list.ts';
-import { moveWhenThere } from './move-when-there.ts';
+import { moveWhenThere } from './blocking-move.ts';
 
 function run(context: CommandContext): void {
   const from = readEnd(context.args, 3);

@@ -4,7 +4,7 @@ import {
   KEYS_THEN_TIMEOUT_ARGUMENTS,
 } from '#node/commands/keys-then-timeout.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { popWhenThere } from './pop-when-there.ts';
+import { popWhenThere } from './blocking-pop.ts';
 
 function run(context: CommandContext): void {
   popWhenThere(context, true);

@@ -1,6 +1,6 @@
 /** BRPOPLPUSH: RPOPLPUSH that waits for an element; BLMOVE's older kin. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { moveWhenThere } from './move-when-there.ts';
+import { moveWhenThere } from './blocking-move.ts';
 
 function run(context: CommandContext): void {
   moveWhenThere(context, false, true, 3);

@@ -1,6 +1,6 @@
 /** LINSERT: puts an element before or after the first one that equals the pivot. */
 import { equalBytes } from '#base/bytes.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList } from './find-list.ts';

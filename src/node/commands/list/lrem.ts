@@ -1,5 +1,5 @@
 /** LREM: removes elements that equal one. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList } from './find-list.ts';

@@ -1,5 +1,5 @@
 /** LTRIM: keeps the elements from one place to another. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList, rangeStart, rangeStop } from './find-list.ts';

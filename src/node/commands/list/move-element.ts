@@ -1,6 +1,6 @@
 /** What LMOVE, RPOPLPUSH and those of their kind that wait have in common. */
 import { sameKey } from '#node/commands/generic/move-key.ts';
-import { raise, raiseShrunk } from '#node/commands/raise.ts';
+import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 

@@ -1,6 +1,6 @@
 /** What LPOP and RPOP have in common, and what LMPOP shares with them. */
 import { replyIsLost } from '#node/commands/memory-limits.ts';
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList, replyElements } from './find-list.ts';

@@ -1,5 +1,5 @@
 /** What LPUSH, RPUSH, LPUSHX and RPUSHX have in common. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 

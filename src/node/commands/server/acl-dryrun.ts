@@ -1,10 +1,10 @@
 /** ACL DRYRUN: says whether a user might run a command, without running it. */
-import { lackingCommand } from '#node/commands/lacking.ts';
-import { type DeniedAt, checkRights, describeDenial } from '#node/commands/rights.ts';
+import { lackingCommand } from '#node/commands/unsupported-commands.ts';
+import { type DeniedAt, checkRights, describeDenial } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { entryOf, tail } from './given-command.ts';
+import { entryOf, tail } from './command-argument.ts';
 
 const deniedAt: DeniedAt = { argument: 0 };
 

@@ -11,7 +11,7 @@ import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { writeCommandDocs } from './command-docs.ts';
 import { writeCommandInfo } from './command-info.ts';
-import { entryOf, tail } from './given-command.ts';
+import { entryOf, tail } from './command-argument.ts';
 
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 const SHARED = {

@@ -13,7 +13,7 @@ import {
   outputBufferRule,
   setOutputBufferLimit,
 } from './output-buffer-limits.ts';
-import { EVICTION_POLICIES } from '#node/keyspace/eviction.ts';
+import { EVICTION_POLICIES } from '#node/keyspace/memory/eviction.ts';
 import { formatEventClasses, parseEventClasses } from '#node/keyspace/key-events.ts';
 import { LONGEST_BYTES } from '#node/keyspace/record.ts';
 

@@ -4,7 +4,7 @@
  * gathered in one buffer, and replied with or stored.
  */
 import { mayStore } from '#node/commands/memory-limits.ts';
-import { raiseStored } from '#node/commands/raise.ts';
+import { raiseStored } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findSet } from './find-set.ts';

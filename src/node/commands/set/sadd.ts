@@ -1,5 +1,5 @@
 /** SADD: adds members to a set. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
 

@@ -1,7 +1,7 @@
 /** SMOVE: moves a member from one set to another. */
 import { sameKey } from '#node/commands/generic/move-key.ts';
 import { mayGrow } from '#node/commands/memory-limits.ts';
-import { raise, raiseShrunk } from '#node/commands/raise.ts';
+import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
 

@@ -1,6 +1,6 @@
 /** SPOP: takes members by chance. */
 import { effectBytesOf, mayWrite, replyIsLost } from '#node/commands/memory-limits.ts';
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findSet, replyAllMembers } from './find-set.ts';

@@ -1,5 +1,5 @@
 /** SREM: removes members. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
 

@@ -2,7 +2,7 @@
  * The bounds of a range of scores (`5`, `(5`, `-inf`) or of members (`[a`, `(a`, `-`, `+`), and which ranks lie
  * within. Ranges are half open: from {@link Bounds.first} to {@link Bounds.beyond}, which may be the lower.
  */
-import type { SortedSets } from '#node/keyspace/sorted-sets.ts';
+import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { parseShortDecimal } from '#node/resp/double.ts';
 import { parseAnyDouble } from '#node/resp/number.ts';

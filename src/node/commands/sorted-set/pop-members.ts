@@ -1,5 +1,5 @@
 /** What ZPOPMIN, ZPOPMAX and ZMPOP do: members leave at an end of a sorted set. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';

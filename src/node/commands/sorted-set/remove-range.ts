@@ -1,5 +1,5 @@
 /** What ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX do once they know which ranks they mean. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -5,7 +5,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
 import { mayStore } from '#node/commands/memory-limits.ts';
-import { raiseStored } from '#node/commands/raise.ts';
+import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';

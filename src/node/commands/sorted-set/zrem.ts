@@ -1,5 +1,5 @@
 /** ZREM: removes members. */
-import { raiseShrunk } from '#node/commands/raise.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 

@@ -1,6 +1,6 @@
 /** The consumer that a command is about, which is made when it is not there. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 
 /** Goes to the consumer that argument `nameAt` names, in the group gone to of the key of argument `keyAt`. */
 export function useConsumer(context: CommandContext, keyAt: number, nameAt: number): void {

@@ -1,5 +1,5 @@
 /** The id that XADD gives an entry: `*`, `ms-*`, or one that the client names. */
-import { StreamId } from '#node/data/stream-id.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { isCharacter, readId } from './id-argument.ts';
 import { ERRORS } from '#node/resp/errors.ts';

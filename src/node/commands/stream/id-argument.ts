@@ -1,5 +1,5 @@
 /** Ids as arguments and in replies, with Redis' words for those that are none. */
-import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream-id.ts';
+import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -1,5 +1,5 @@
 /** What XRANGE and XREVRANGE do. */
-import { StreamId } from '#node/data/stream-id.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readRangeEnd, readRangeStart } from './id-argument.ts';

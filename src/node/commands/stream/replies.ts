@@ -1,5 +1,5 @@
 /** Entries of streams as replies show them, and the errors about keys and groups that are not there. */
-import type { StreamId } from '#node/data/stream-id.ts';
+import type { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { replyId } from './id-argument.ts';

@@ -3,7 +3,7 @@
  * that has entries is given. `$` means the last id of the moment at which the command came.
  */
 import { mayGrow, mayHoldKeys, replyIsLost, roomToGrow } from '#node/commands/memory-limits.ts';
-import { HIGHEST, StreamId } from '#node/data/stream-id.ts';
+import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -1,5 +1,5 @@
 /** How much XADD and XTRIM take away from the head of a stream: MAXLEN, MINID, `~` and LIMIT. */
-import { StreamId } from '#node/data/stream-id.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';

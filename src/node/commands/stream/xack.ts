@@ -1,7 +1,7 @@
 /** XACK: entries that a group has pending were dealt with. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { StreamId } from '#node/data/stream-id.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import { mostMoved } from './consumers.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';

@@ -1,7 +1,7 @@
 /** XADD: adds an entry, and may trim the stream. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { raise } from '#node/commands/raise.ts';
-import { HIGHEST, LOWEST } from '#node/data/stream-id.ts';
+import { raise } from '#node/commands/notify.ts';
+import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { EntryId } from './entry-id.ts';
 import { replyId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** XDEL: takes single entries out of a stream. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { raise } from '#node/commands/raise.ts';
-import { StreamId } from '#node/data/stream-id.ts';
+import { raise } from '#node/commands/notify.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findStream } from './replies.ts';
 

@@ -1,9 +1,9 @@
 /** XGROUP: the groups that read a stream together, and their consumers. */
 import { helpOf } from '#node/commands/help.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { StreamId } from '#node/data/stream-id.ts';
+import { StreamId } from '#node/data/stream/id.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';
 

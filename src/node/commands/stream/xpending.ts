@@ -1,7 +1,7 @@
 /** XPENDING: what was delivered to a group and not acknowledged. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { LOWEST, StreamId } from '#node/data/stream-id.ts';
+import { LOWEST, StreamId } from '#node/data/stream/id.ts';
 import { readRangeEnd, readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey } from './replies.ts';
 

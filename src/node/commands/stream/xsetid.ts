@@ -1,8 +1,8 @@
 /** XSETID: sets what a stream knows of the entries that it had. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import { HIGHEST, StreamId } from '#node/data/stream-id.ts';
+import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
 import { readId } from './id-argument.ts';
 import { findStream } from './replies.ts';
 

@@ -1,6 +1,6 @@
 /** XTRIM: takes the oldest entries away. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import { findStream } from './replies.ts';
 import { TRIM_ARGUMENTS, Trimming } from './trimming.ts';
 

@@ -1,5 +1,5 @@
 /** APPEND: adds to the end of a string. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, setToArgument } from './find-string.ts';
 import { sizeAllowed } from './size-limit.ts';

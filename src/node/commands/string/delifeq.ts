@@ -1,5 +1,5 @@
 /** DELIFEQ: deletes a string if it equals another. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { equalsValue, findString } from './find-string.ts';
 

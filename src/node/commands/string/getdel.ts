@@ -1,5 +1,5 @@
 /** GETDEL: replies with a string and deletes it. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
 

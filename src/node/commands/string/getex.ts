@@ -1,7 +1,7 @@
 /** GETEX: replies with a string and changes its expiry. */
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { expireAt } from '#node/commands/generic/change-expiry.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findString, replyValue } from './find-string.ts';

@@ -1,5 +1,5 @@
 /** GETSET: sets a string and replies with the old one. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
 

@@ -1,5 +1,5 @@
 /** INCRBYFLOAT: adds a fraction; see data/long-double.ts. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import {

@@ -1,6 +1,6 @@
 /** What INCR, DECR, INCRBY and DECRBY have in common. */
 import { putInteger } from '#node/commands/integer-text.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { addInt64, type Int64, parseInt64 } from '#node/resp/number.ts';

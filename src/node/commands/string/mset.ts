@@ -1,6 +1,6 @@
 /** MSET: sets several strings. */
 import { countKeys } from '#node/commands/each-key.ts';
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { setToArgument } from './find-string.ts';

@@ -1,5 +1,5 @@
 /** PSETEX: sets a string that expires after some milliseconds. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { setToArgument } from './find-string.ts';

@@ -1,5 +1,5 @@
 /** SETNX: sets a string if the key is not there. */
-import { raise } from '#node/commands/raise.ts';
+import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { setToArgument } from './find-string.ts';
 

@@ -9,8 +9,8 @@ import {
   TYPE_NAMES,
   type TypeName,
 } from '#node/keyspace/record.ts';
-import type { RecordReader } from '#node/keyspace/record-reader.ts';
-import type { LargeValue, WalkVisitor } from '#node/keyspace/walk-visitor.ts';
+import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
+import type { LargeValue, WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 import { describeRecord } from './driver.ts';
 import { describe, hashOf, type ModelValue } from './model.ts';
 import { streamOf } from './stream-model.ts';

@@ -4,10 +4,10 @@
  * moved is the same call for all of them (`values.ts`), and what changes a type is its facet.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { OpenValue, Opening } from '#node/keyspace/open-value.ts';
-import type { Copying, PartCopy } from '#node/keyspace/part-copy.ts';
+import type { OpenValue, Opening } from '#node/keyspace/transfer/open-value.ts';
+import type { Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 import type { Values } from '#node/keyspace/values.ts';
-import type { ElementTaker } from './element-taker.ts';
+import type { ElementTaker } from './element-visitor.ts';
 
 /** Where elements are read that were written down: what one consists of comes in the order in which it was given. */
 export interface ElementSource {

@@ -9,12 +9,12 @@ import {
   TYPE_STRING,
 } from '#node/keyspace/record.ts';
 import type { CollectionDeclaration, ValueDeclaration } from './declaration.ts';
-import { hashType } from './hash.ts';
-import { listType } from './list.ts';
-import { setType } from './set.ts';
-import { sortedSetType } from './sorted-set.ts';
-import { streamType } from './stream.ts';
-import { stringType } from './string.ts';
+import { hashType } from './hash/declaration.ts';
+import { listType } from './list/declaration.ts';
+import { setType } from './set/declaration.ts';
+import { sortedSetType } from './sorted-set/declaration.ts';
+import { streamType } from './stream/declaration.ts';
+import { stringType } from './string/declaration.ts';
 
 type Declarations = Readonly<
   Record<typeof TYPE_STRING, ValueDeclaration> & Record<CollectionType, CollectionDeclaration>

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { KeyRing, NO_KEYS } from '../cipher.ts';
 import { parseKeys } from '../key-file.ts';
 import { openLog } from '../open.ts';
-import { openSnapshots } from '../snapshot-files.ts';
+import { openSnapshots } from '#node/log/snapshot/files.ts';
 
 const STDOUT = 1;
 const SEGMENT_BYTES = 256 * 1024;

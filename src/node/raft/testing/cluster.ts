@@ -13,7 +13,7 @@ import { Raft } from '#node/raft/raft.ts';
 import { Checker, type WatchedWhole } from './checker.ts';
 import { Schedule } from './schedule.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
-import { type PulseMessage, SimulatedPulse } from './simulated-pulse.ts';
+import { type PulseMessage, SimulatedPulse } from './simulated-heartbeat.ts';
 import { Snapshots } from './snapshots.ts';
 
 /** How badly the network and the disks behave; chances per message or unit. */

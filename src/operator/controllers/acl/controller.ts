@@ -1,8 +1,8 @@
 /** Keeps the status of ACLs, and tells the clusters that use them when the users change. */
-import type { AclStatus } from '#operator/api/acl.ts';
+import type { AclStatus } from '#api/acl.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
-import { INDEX, parsed } from '#operator/controllers/world.ts';
-import type { UsersInForce, World } from '#operator/controllers/world.ts';
+import { INDEX, parsed } from '#operator/controllers/context.ts';
+import type { UsersInForce, World } from '#operator/controllers/context.ts';
 import { planAcl } from './plan.ts';
 import type { NamedUser } from './plan.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseManifest } from '#operator/api/parse.ts';
-import type { UsersInForce } from '#operator/controllers/world.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import type { UsersInForce } from '#operator/controllers/context.ts';
 import { planAcl } from './plan.ts';
 import type { NamedUser, ObservedAcl } from './plan.ts';
 

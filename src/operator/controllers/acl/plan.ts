@@ -1,14 +1,14 @@
 /** The status of an ACL, from its users and from what its clusters have applied. Pure. */
-import { andMore } from '#operator/api/and-more.ts';
-import { mergeConditions } from '#operator/api/conditions.ts';
-import type { ACL_CONDITIONS } from '#operator/api/access-conditions.ts';
-import type { ConditionIntent } from '#operator/api/conditions.ts';
-import type { AclStatus } from '#operator/api/acl.ts';
-import type { Acl } from '#operator/api/kinds.ts';
-import { describeErrors } from '#operator/api/parse.ts';
-import type { Parsed } from '#operator/api/parse.ts';
-import type { UsersInForce } from '#operator/controllers/world.ts';
-import type { EventInput } from '#operator/kube/recorder.ts';
+import { andMore } from '#api/truncated-list.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import type { ACL_CONDITIONS } from '#api/conditions/access.ts';
+import type { ConditionIntent } from '#api/conditions/conditions.ts';
+import type { AclStatus } from '#api/acl.ts';
+import type { Acl } from '#api/kinds.ts';
+import { describeErrors } from '#api/schema/parse.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import type { UsersInForce } from '#operator/controllers/context.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 
 /** A user that the ACL names. */
 export type NamedUser = 'missing' | 'ready' | { readonly reason: string };

@@ -3,13 +3,13 @@
  * last accepted value stays in force and everything else is carried out. Where nothing has been built yet there
  * is no such value: a new cluster waits for a spec that is accepted whole. Pure.
  */
-import { andMore } from '#operator/api/and-more.ts';
-import type { CLUSTER_CONDITIONS, ReasonOf } from '#operator/api/conditions.ts';
-import { ENGINE_VERSIONS } from '#operator/api/memorycluster.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
-import { parseQuantity } from '#operator/api/quantity.ts';
-import { fieldAt, isRecord, listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { andMore } from '#api/truncated-list.ts';
+import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
+import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { splitNames } from '#operator/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#operator/resources/member.ts';
 import {
@@ -19,21 +19,21 @@ import {
   smallestStorageBytes,
 } from '#operator/resources/memory.ts';
 import type { ContainerResources } from '#operator/resources/memory.ts';
-import { LABELS } from '#operator/resources/names.ts';
+import { LABELS } from '#api/names.ts';
 import { whyTooSmall } from '#operator/topology/capacity.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { decideClusterMode } from '#operator/topology/shape.ts';
-import type { ShardsDecision } from '#operator/topology/shape.ts';
+import { decideClusterMode } from '#operator/topology/shard-count.ts';
+import type { ShardsDecision } from '#operator/topology/shard-count.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
 import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
-import { adoptionProblem, claimsOf, clusterIdOf } from './adoption.ts';
-import { whyStillPlain } from './cluster-mode.ts';
+import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
+import { whyStillPlain } from './resharding/cluster-mode.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
-import { setsOf } from './roster.ts';
-import { decideShards } from './shape.ts';
+import { setsOf } from './membership/member-list.ts';
+import { decideShards } from './resharding/shard-count.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 

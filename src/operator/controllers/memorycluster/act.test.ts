@@ -1,15 +1,15 @@
 /** What the API server refuses for good holds up what depends on it, and nothing else. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Couriers } from '#operator/controllers/courier/couriers.ts';
-import { KubeClient } from '#operator/kube/client.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { FakeApiServer } from '#operator/kube/testing/fake-api-server.ts';
+import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { KubeClient } from '#kube/client.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { act } from './act.ts';
 import type { Outcome } from './act.ts';
-import { CertificateStore } from './certificates.ts';
-import { MemberPool } from './member-pool.ts';
+import { CertificateStore } from './security/certificates.ts';
+import { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import { Obstacles } from './obstacles.ts';
+import { Obstacles } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
 import {
   changed,
@@ -20,7 +20,7 @@ import {
   serving,
   withMember,
 } from './testing/observations.ts';
-import { worldOver } from './testing/world.ts';
+import { worldOver } from './testing/context.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;

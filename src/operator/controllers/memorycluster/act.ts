@@ -3,10 +3,10 @@
  * what depends on it, and nothing else. Any other failure (no connection, say) stops the phases after it: the
  * next look plans anew.
  */
-import type { Couriers } from '#operator/controllers/courier/couriers.ts';
-import type { World } from '#operator/controllers/world.ts';
-import { ownedBy } from '#operator/kube/apply.ts';
-import type { OwnershipTest } from '#operator/kube/apply.ts';
+import type { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { ownedBy } from '#kube/apply.ts';
+import type { OwnershipTest } from '#kube/apply.ts';
 import {
   errorCode,
   errorMessage,
@@ -15,33 +15,28 @@ import {
   isRefusal,
   LeftoverError,
   NameTakenError,
-} from '#operator/kube/errors.ts';
-import type { KindName } from '#operator/kube/kinds.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { isRefusedForGood, NodeClientError } from '#operator/nodeclient/errors.ts';
-import { surveySlots } from '#operator/nodeclient/slot-survey.ts';
-import { senderReference } from '#operator/resources/courier.ts';
+} from '#kube/errors.ts';
+import type { KindName } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { isRefusedForGood, NodeClientError } from '#admin-client/errors.ts';
+import { surveySlots } from '#admin-client/slot-survey.ts';
+import { senderReference } from '#operator/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import {
-  ANNOTATIONS,
-  LABELS,
-  peerTlsSecretName,
-  restoreCourier,
-} from '#operator/resources/names.ts';
-import { divide } from '#operator/topology/division.ts';
+import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreCourier } from '#api/names.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { Action, CommandRun } from './actions.ts';
 import { phaseOf } from './actions.ts';
-import type { CertificateStore } from './certificates.ts';
+import type { CertificateStore } from './security/certificates.ts';
 import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
-import { divisionConfigMap } from './division.ts';
-import type { MemberPool } from './member-pool.ts';
+import { divisionConfigMap } from './resharding/slot-assignment.ts';
+import type { MemberPool } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
-import type { Obstacles } from './obstacles.ts';
-import { rosterOf } from './roster.ts';
-import { settingsSecret } from './settings-secret.ts';
+import type { Obstacles } from './status/apply-errors.ts';
+import { rosterOf } from './membership/member-list.ts';
+import { settingsSecret } from './security/settings-secret.ts';
 
 export interface ActTools {
   readonly world: World;

@@ -7,8 +7,8 @@ import type {
   RecoverRequest,
   SetAsideRequest,
   Settings,
-} from '#operator/nodeclient/wire.ts';
-import type { CourierOrder } from '#operator/resources/courier.ts';
+} from '#admin-client/wire.ts';
+import type { CourierOrder } from '#operator/resources/backup-job.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
 

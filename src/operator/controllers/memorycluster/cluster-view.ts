@@ -5,8 +5,8 @@
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
 import type { MemoryPlan } from '#operator/resources/memory.ts';
-import { parseQuantity } from '#operator/api/quantity.ts';
-import { claimGeneration, claimName } from '#operator/resources/names.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import { claimGeneration, claimName } from '#api/names.ts';
 import type { Member } from '#operator/topology/members.ts';
 import { planResharding, unownedSlots } from '#operator/topology/resharding.ts';
 import type { Resharding } from '#operator/topology/resharding.ts';
@@ -15,17 +15,17 @@ import type { ShardView } from '#operator/topology/shard.ts';
 import type { SlotRange } from '#operator/topology/slots.ts';
 import { accept } from './accept.ts';
 import type { Intent } from './accept.ts';
-import { whyHidden } from './addresses.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './adoption.ts';
-import { keptDivision } from './division.ts';
+import { whyHidden } from './membership/addresses.ts';
+import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
+import { keptDivision } from './resharding/slot-assignment.ts';
 import type { MemberFacts, Observed } from './observed.ts';
-import { placeMembers } from './placement.ts';
-import { rosterOf } from './roster.ts';
-import { planRestoration } from './restore.ts';
-import type { Restoration } from './restore.ts';
+import { placeMembers } from './membership/placement.ts';
+import { rosterOf } from './membership/member-list.ts';
+import { planRestoration } from './backups/restore.ts';
+import type { Restoration } from './backups/restore.ts';
 import { viewShards } from './shard-views.ts';
-import { stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 export interface ClusterView {
   readonly observed: Observed;

@@ -2,10 +2,10 @@
  * Commands given as annotations on the MemoryCluster, `holdfast.dev/<command>: "<argument>@<token>"`. Each token
  * is run once; what came of it is in status.commands. Pure.
  */
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
-import type { EventInput } from '#operator/kube/recorder.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 import { contentHash } from '#operator/resources/content-hash.ts';
-import type { COMMANDS } from '#operator/resources/names.ts';
+import type { COMMANDS } from '#api/names.ts';
 import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
 

@@ -1,24 +1,24 @@
 /** Looks at one MemoryCluster: observe, plan, act; writes the status; says when to look again. */
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
-import { Couriers } from '#operator/controllers/courier/couriers.ts';
-import type { World } from '#operator/controllers/world.ts';
-import { jittered } from '#operator/kube/backoff.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { Warnings } from '#operator/kube/warnings.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { jittered } from '#kube/backoff.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { Warnings } from '#kube/warnings.ts';
 import { wantedShards } from '#operator/topology/capacity.ts';
 import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
-import { CertificateStore } from './certificates.ts';
-import { ClusterGauges } from './gauges.ts';
-import { MemberPool } from './member-pool.ts';
-import { NodeReader } from './nodes.ts';
+import { CertificateStore } from './security/certificates.ts';
+import { ClusterGauges } from './status/gauges.ts';
+import { MemberPool } from './membership/member-pool.ts';
+import { NodeReader } from './membership/nodes.ts';
 import { observe } from './observe.ts';
 import type { Observed, OperatorConfig } from './observed.ts';
-import { Obstacles } from './obstacles.ts';
+import { Obstacles } from './status/apply-errors.ts';
 import { plan } from './plan.ts';
-import { Fleet } from './fleet.ts';
+import { Fleet } from './rollout/fleet.ts';
 import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
-import { Troubles } from './troubles.ts';
+import { Troubles } from './status/pod-failures.ts';
 
 /** Rounds of one look: each brings a new cluster a step on, without a wait for the caches in between. */
 const ROUNDS = 4;

@@ -2,7 +2,7 @@
  * Which object an action writes, and which objects must be there before it is safe or of use: what cannot be
  * written holds up these actions and no others. Pure.
  */
-import { listAt, numberAt, stringAt } from '#operator/kube/object.ts';
+import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
 import {
   caSecretName,
@@ -11,10 +11,10 @@ import {
   podName,
   servingSecretName,
   slotsConfigMapName,
-} from '#operator/resources/names.ts';
+} from '#api/names.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import type { Action } from './actions.ts';
-import { settingsSecretName } from './settings-secret.ts';
+import { settingsSecretName } from './security/settings-secret.ts';
 
 /** An object, as `Kind/name`, that an action builds on. */
 export interface Need {

@@ -1,6 +1,6 @@
 /** Many members: whatever happens to all of them at once, the API server takes the status. */
 import { expect, test } from 'vitest';
-import { parseManifest } from '#operator/api/parse.ts';
+import { parseManifest } from '#api/schema/parse.ts';
 import type { MemberFacts, Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { created, NOW, running, serving } from './testing/observations.ts';

@@ -2,9 +2,9 @@
  * The objects that a cluster shall have, as actions. A member's StatefulSet is written when it is created, while
  * it has no pod, and at its turn (rollout.ts), never otherwise: a newer operator must restart nobody. Pure.
  */
-import { ownedBy } from '#operator/kube/apply.ts';
-import { listAt, numberAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { ownedBy } from '#kube/apply.ts';
+import { listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import type { Manifest } from '#operator/resources/manifest.ts';
 import {
   inputsHash,
@@ -19,19 +19,19 @@ import {
   identityConfigMapName,
   LABELS,
   memberServiceName,
-} from '#operator/resources/names.ts';
+} from '#api/names.ts';
 import { disruptionBudget, networkPolicy, serviceAccount } from '#operator/resources/policies.ts';
 import { caConfigMap, connectionSecret } from '#operator/resources/secrets.ts';
 import { services } from '#operator/resources/services.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { parseQuantity } from '#operator/api/quantity.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import type { Action, ObjectReference } from './actions.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './adoption.ts';
-import { memberServiceActions } from './addresses.ts';
+import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
+import { memberServiceActions } from './membership/addresses.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { votersToProtect } from './membership.ts';
-import { leftovers } from './moves.ts';
+import { votersToProtect } from './membership/membership.ts';
+import { leftovers } from './resharding/migration.ts';
 
 /** Everything but certificates and the members' turns. */
 export function objectActions(view: ClusterView): readonly Action[] {

@@ -2,28 +2,28 @@
  * Gathers an Observed: cached objects, Secrets, zones, users, and what each member says of itself. Reads
  * only. A member that does not answer is a fact like any other.
  */
-import { withDefaultPlace } from '#operator/api/default-place.ts';
-import type { MemoryClusterSpec } from '#operator/api/memorycluster.ts';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
-import type { Couriers } from '#operator/controllers/courier/couriers.ts';
+import { withDefaultPlace } from '#api/default-location.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
-import { INDEX, parsed } from '#operator/controllers/world.ts';
-import type { WatchedKind, World } from '#operator/controllers/world.ts';
-import { ownedBy } from '#operator/kube/apply.ts';
-import { fieldAt, listAt, stringAt } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import type { BootstrapRecord } from '#operator/nodeclient/wire.ts';
+import { INDEX, parsed } from '#operator/controllers/context.ts';
+import type { WatchedKind, World } from '#operator/controllers/context.ts';
+import { ownedBy } from '#kube/apply.ts';
+import { fieldAt, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { BootstrapRecord } from '#admin-client/wire.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { isEligible } from '#operator/topology/eligible-nodes.ts';
 import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
-import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#operator/resources/names.ts';
+import { ANNOTATIONS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
-import { aclFacts } from './acl-facts.ts';
-import type { CertificateStore } from './certificates.ts';
-import { restoreFacts } from './restore-facts.ts';
-import { snapshotFacts } from './snapshot-facts.ts';
-import type { MemberPool } from './member-pool.ts';
-import type { NodeReader } from './nodes.ts';
+import { aclFacts } from './security/observe-acl.ts';
+import type { CertificateStore } from './security/certificates.ts';
+import { restoreFacts } from './backups/observe-restore.ts';
+import { snapshotFacts } from './backups/observe-snapshots.ts';
+import type { MemberPool } from './membership/member-pool.ts';
+import type { NodeReader } from './membership/nodes.ts';
 import type {
   EncryptionFacts,
   MemberFacts,
@@ -32,10 +32,10 @@ import type {
   OperatorConfig,
   PodFacts,
 } from './observed.ts';
-import { rosterOf } from './roster.ts';
-import { readSettings } from './settings-secret.ts';
-import { claimsOf, SETTLED_MS } from './troubles.ts';
-import type { Troubles } from './troubles.ts';
+import { rosterOf } from './membership/member-list.ts';
+import { readSettings } from './security/settings-secret.ts';
+import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
+import type { Troubles } from './status/pod-failures.ts';
 
 /** Kinds whose objects a cluster owns and plan() compares. */
 const OWNED: readonly WatchedKind[] = [

@@ -2,13 +2,13 @@
  * Everything that is known of a MemoryCluster at one moment, as plain values: what plan() decides from.
  * observe.ts gathers it.
  */
-import type { BackupPlace } from '#operator/api/backups.ts';
-import type { MemoryCluster } from '#operator/api/kinds.ts';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
-import type { Parsed } from '#operator/api/parse.ts';
-import type { CourierSight } from '#operator/controllers/courier/facts.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import type { BootstrapRecord, MemberStatus, Settings } from '#operator/nodeclient/wire.ts';
+import type { BackupPlace } from '#api/backups.ts';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import type { CourierSight } from '#operator/controllers/backup-job/job-state.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 import type { AclFacts } from '#operator/topology/settings.ts';
 

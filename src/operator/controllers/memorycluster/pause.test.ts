@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MovesStatus } from '#operator/nodeclient/wire.ts';
+import type { MovesStatus } from '#admin-client/wire.ts';
 import type { Gift } from '#operator/topology/balance.ts';
 import type { Observed, SnapshotFacts } from './observed.ts';
 import { plan } from './plan.ts';

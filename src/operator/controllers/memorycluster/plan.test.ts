@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { plan } from './plan.ts';
 import {
   changed,

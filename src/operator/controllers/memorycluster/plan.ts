@@ -3,32 +3,32 @@
  * and the time, by nothing else. Level-driven: the same observation gives the same plan, and every action
  * may be repeated.
  */
-import type { ConditionValue } from '#operator/api/blocks.ts';
-import type { MemoryClusterStatus, ShardStatus } from '#operator/api/memorycluster-status.ts';
-import type { EventInput } from '#operator/kube/recorder.ts';
+import type { ConditionValue } from '#api/schema/blocks.ts';
+import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { phaseOf } from './actions.ts';
 import type { Action, ClaimReference } from './actions.ts';
 import { claimOf, viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { commandActions } from './commands.ts';
-import { spreadOf } from './conditions.ts';
-import { planDeletion } from './deletion.ts';
-import { membershipActions, rebuildEvents } from './membership.ts';
-import { formationActions, peerActions, planSettings } from './members.ts';
-import { goneVolumes, replacementOf, tellOf } from './gone-volumes.ts';
+import { spreadOf } from './status/conditions.ts';
+import { planDeletion } from './storage/deletion.ts';
+import { membershipActions, rebuildEvents } from './membership/membership.ts';
+import { formationActions, peerActions, planSettings } from './membership/member-requests.ts';
+import { goneVolumes, replacementOf, tellOf } from './storage/lost-volumes.ts';
 import { foreignClaims, objectActions } from './objects.ts';
-import { moveActions, reshardingEvents } from './moves.ts';
-import type { Standing } from './fleet.ts';
+import { moveActions, reshardingEvents } from './resharding/migration.ts';
+import type { Standing } from './rollout/fleet.ts';
 import type { Observed } from './observed.ts';
-import { planOrders } from './orders.ts';
-import { planVolumes } from './outgrown-volumes.ts';
-import { recoveryActions } from './recovery.ts';
-import { report, reportUnreadable } from './report.ts';
-import { automaticSnapshots } from './snapshots.ts';
-import { restoreActions } from './restore.ts';
-import { planRollout, roleActions } from './rollout.ts';
-import { planUpgrade, standingOf } from './upgrade.ts';
+import { planOrders } from './rollout/requested-operations.ts';
+import { planVolumes } from './storage/undersized-volumes.ts';
+import { recoveryActions } from './membership/recovery.ts';
+import { report, reportUnreadable } from './status/report.ts';
+import { automaticSnapshots } from './backups/snapshots.ts';
+import { restoreActions } from './backups/restore.ts';
+import { planRollout, roleActions } from './rollout/rollout.ts';
+import { planUpgrade, standingOf } from './rollout/upgrade.ts';
 
 export interface Plan {
   /** In phases, see {@link phaseOf}. */

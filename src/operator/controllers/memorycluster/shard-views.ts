@@ -1,15 +1,15 @@
 /** The shards of a cluster, each as its members tell of it. Pure. */
 import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { identityConfigMapName, memberHost, PEER_PORT } from '#operator/resources/names.ts';
+import { identityConfigMapName, memberHost, PEER_PORT } from '#api/names.ts';
 import type { Member } from '#operator/topology/members.ts';
-import { viewShards as viewAll } from '#operator/topology/grants.ts';
+import { viewShards as viewAll } from '#operator/topology/initial-slots.ts';
 import { viewShard } from '#operator/topology/shard.ts';
 import type { SeenMember, ShardView } from '#operator/topology/shard.ts';
 import type { PlannedShard } from '#operator/topology/shards.ts';
 import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
-import { REMOVE_CLAIMS } from './adoption.ts';
+import { REMOVE_CLAIMS } from './storage/adoption.ts';
 import type { Observed } from './observed.ts';
-import { hasServed, type Restoration } from './restore.ts';
+import { hasServed, type Restoration } from './backups/restore.ts';
 
 /** What the shards are seen from, besides what was observed. */
 export interface ShardSources {

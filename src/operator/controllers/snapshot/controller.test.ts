@@ -1,20 +1,20 @@
 /** A Snapshot from its creation to its end, over an API server, also with an operator that dies in between. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { parseDefaultPlace } from '#operator/api/default-place.ts';
+import { parseDefaultPlace } from '#api/default-location.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
-import { Couriers } from '#operator/controllers/courier/couriers.ts';
-import { CertificateStore } from '#operator/controllers/memorycluster/certificates.ts';
+import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { worldOver } from '#operator/controllers/memorycluster/testing/world.ts';
-import type { World } from '#operator/controllers/world.ts';
-import { KubeClient } from '#operator/kube/client.ts';
-import { pathOf } from '#operator/kube/kinds.ts';
-import type { KindName } from '#operator/kube/kinds.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { fieldAt, stringAt } from '#operator/kube/object.ts';
-import { FakeApiServer } from '#operator/kube/testing/fake-api-server.ts';
+import { worldOver } from '#operator/controllers/memorycluster/testing/context.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { KubeClient } from '#kube/client.ts';
+import { pathOf } from '#kube/kinds.ts';
+import type { KindName } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { fieldAt, stringAt } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { inspect } from '#operator/pki/inspect.ts';
 import { SnapshotController } from './controller.ts';
 

@@ -2,21 +2,21 @@
  * Looks at one Snapshot. A result stands in the status before its courier is dismissed, which happens when that status
  * is seen: so none is lost, and nothing is done twice, wherever the operator is killed.
  */
-import { withDefaultPlace } from '#operator/api/default-place.ts';
-import type { MemoryCluster } from '#operator/api/kinds.ts';
-import { Couriers } from '#operator/controllers/courier/couriers.ts';
-import { CertificateStore } from '#operator/controllers/memorycluster/certificates.ts';
+import { withDefaultPlace } from '#api/default-location.ts';
+import type { MemoryCluster } from '#api/kinds.ts';
+import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
-import { parsed } from '#operator/controllers/world.ts';
-import type { World } from '#operator/controllers/world.ts';
-import { isRefusal } from '#operator/kube/errors.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { stringAt } from '#operator/kube/object.ts';
-import { senderReference } from '#operator/resources/courier.ts';
-import type { CourierOrder } from '#operator/resources/courier.ts';
-import { courierName } from '#operator/resources/names.ts';
-import { clusterNameOf, errandOf } from './errand.ts';
-import type { SnapshotErrand } from './errand.ts';
+import { parsed } from '#operator/controllers/context.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { isRefusal } from '#kube/errors.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { stringAt } from '#kube/object.ts';
+import { senderReference } from '#operator/resources/backup-job.ts';
+import type { CourierOrder } from '#operator/resources/backup-job.ts';
+import { courierName } from '#api/names.ts';
+import { clusterNameOf, errandOf } from './task.ts';
+import type { SnapshotErrand } from './task.ts';
 import { planSnapshot } from './plan.ts';
 import type { SnapshotPlan } from './plan.ts';
 import type { ObservedSnapshot, Sending } from './step.ts';

@@ -1,9 +1,9 @@
 /** What becomes of a Snapshot at each stage, and after each thing that can go wrong. */
 import { expect, test } from 'vitest';
-import type { Manifest } from '#backup/catalogue/manifest.ts';
-import { parseManifest } from '#operator/api/parse.ts';
-import type { SnapshotStatus } from '#operator/api/snapshot.ts';
-import type { CourierFacts } from '#operator/controllers/courier/facts.ts';
+import type { Manifest } from '#backup/catalog/manifest.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import type { SnapshotStatus } from '#api/snapshot.ts';
+import type { CourierFacts } from '#operator/controllers/backup-job/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { planSnapshot } from './plan.ts';

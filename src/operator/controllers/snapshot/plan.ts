@@ -1,19 +1,19 @@
 /** What to do for a Snapshot and what to say about it, from what was observed and the time. Pure. */
-import { mergeConditions } from '#operator/api/conditions.ts';
-import type { SNAPSHOT_CONDITIONS } from '#operator/api/snapshot-conditions.ts';
-import type { Snapshot } from '#operator/api/kinds.ts';
-import { describeErrors } from '#operator/api/parse.ts';
-import type { SnapshotStatus } from '#operator/api/snapshot.ts';
-import { sourceOf } from '#operator/controllers/memorycluster/snapshot-facts.ts';
-import type { EventInput } from '#operator/kube/recorder.ts';
-import { FINALIZERS } from '#operator/resources/names.ts';
-import { clusterNameOf, errandOf } from './errand.ts';
-import { exportRdb } from './exporting.ts';
-import { backUp } from './making.ts';
-import { verify } from './reading.ts';
-import { remove } from './removal.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
+import type { Snapshot } from '#api/kinds.ts';
+import { describeErrors } from '#api/schema/parse.ts';
+import type { SnapshotStatus } from '#api/snapshot.ts';
+import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import { FINALIZERS } from '#api/names.ts';
+import { clusterNameOf, errandOf } from './task.ts';
+import { exportRdb } from './export.ts';
+import { backUp } from './create.ts';
+import { verify } from './verify.ts';
+import { remove } from './delete.ts';
 import { COMPLETE } from './step.ts';
-import { rdbFile, wholeness } from './verdicts.ts';
+import { rdbFile, wholeness } from './backup-status.ts';
 import type { Intent, ObservedSnapshot, Sending, Step } from './step.ts';
 
 export interface SnapshotPlan {

@@ -1,11 +1,11 @@
 /** What is decided about the errand at hand, before it is put into words for the API. */
-import type { ConditionIntent } from '#operator/api/conditions.ts';
-import type { MemoryCluster, Snapshot } from '#operator/api/kinds.ts';
-import type { Parsed } from '#operator/api/parse.ts';
-import type { SNAPSHOT_CONDITIONS } from '#operator/api/snapshot-conditions.ts';
-import type { SnapshotStatus } from '#operator/api/snapshot.ts';
-import type { CourierFacts } from '#operator/controllers/courier/facts.ts';
-import type { CourierOrder } from '#operator/resources/courier.ts';
+import type { ConditionIntent } from '#api/conditions/conditions.ts';
+import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
+import type { SnapshotStatus } from '#api/snapshot.ts';
+import type { CourierFacts } from '#operator/controllers/backup-job/job-state.ts';
+import type { CourierOrder } from '#operator/resources/backup-job.ts';
 
 export interface ObservedSnapshot {
   readonly generation: number;

@@ -1,10 +1,10 @@
 /** Keeps the status of Users, and tells the ACLs and clusters that use them when something changed. */
-import type { UserStatus } from '#operator/api/user.ts';
-import { clustersOfUser, INDEX, parsed } from '#operator/controllers/world.ts';
-import type { World } from '#operator/controllers/world.ts';
-import { jittered } from '#operator/kube/backoff.ts';
-import { keyOf } from '#operator/kube/object.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import type { UserStatus } from '#api/user.ts';
+import { clustersOfUser, INDEX, parsed } from '#operator/controllers/context.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { jittered } from '#kube/backoff.ts';
+import { keyOf } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { observeUser } from './observe.ts';
 import { planUser } from './plan.ts';
 

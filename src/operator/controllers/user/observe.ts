@@ -1,12 +1,12 @@
 /** Reads a User and the passwords that it refers to. Passwords are digested here and go no further. */
 import { createHash } from 'node:crypto';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
-import { parsed } from '#operator/controllers/world.ts';
-import type { World } from '#operator/controllers/world.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
+import { parsed } from '#operator/controllers/context.ts';
+import type { World } from '#operator/controllers/context.ts';
+import type { KubeObject } from '#kube/object.ts';
 import { passwordOddity, passwordProblem } from '#operator/resources/password.ts';
-import { judgeUser } from './judge.ts';
-import type { Password, UserVerdict } from './judge.ts';
+import { judgeUser } from './evaluate.ts';
+import type { Password, UserVerdict } from './evaluate.ts';
 
 /** The verdict on the User `object`, with its Secrets as they are now. */
 export async function observeUser(

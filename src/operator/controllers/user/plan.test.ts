@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { parseManifest } from '#operator/api/parse.ts';
-import { judgeUser } from './judge.ts';
-import type { Password } from './judge.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import { judgeUser } from './evaluate.ts';
+import type { Password } from './evaluate.ts';
 import { planUser } from './plan.ts';
 
 const NOW = '2026-01-01T00:00:00Z';

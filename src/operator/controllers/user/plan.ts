@@ -1,10 +1,10 @@
 /** The status of a User, from the verdict on it. Pure. */
-import { andMore } from '#operator/api/and-more.ts';
-import { mergeConditions } from '#operator/api/conditions.ts';
-import type { USER_CONDITIONS } from '#operator/api/access-conditions.ts';
-import type { UserStatus } from '#operator/api/user.ts';
-import type { EventInput } from '#operator/kube/recorder.ts';
-import type { UserIntent, UserVerdict } from './judge.ts';
+import { andMore } from '#api/truncated-list.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import type { USER_CONDITIONS } from '#api/conditions/access.ts';
+import type { UserStatus } from '#api/user.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { UserIntent, UserVerdict } from './evaluate.ts';
 
 export interface ObservedUser {
   readonly generation: number;

@@ -1,6 +1,6 @@
 /** Observations for tests: a cluster at each stage of its life, to be changed in one respect. */
-import { parseManifest } from '#operator/api/parse.ts';
-import type { MemoryClusterStatus } from '#operator/api/memorycluster-status.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
   CertificateFacts,
@@ -10,10 +10,10 @@ import type {
 } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
-import type { KubeObject } from '#operator/kube/object.ts';
-import { stringAt } from '#operator/kube/object.ts';
-import type { BootstrapRecord, MemberStatus, Settings } from '#operator/nodeclient/wire.ts';
-import { ANNOTATIONS, LABELS } from '#operator/resources/names.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { stringAt } from '#kube/object.ts';
+import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { clusterMembers } from '#operator/topology/members.ts';
 import type { Member } from '#operator/topology/members.ts';
 

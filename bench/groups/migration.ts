@@ -1,0 +1,217 @@
+/**
+ * Slots that move from one shard to another: how fast, at what cost, and what clients feel meanwhile; beside the atomic
+ * slot migration of Valkey 9.
+ */
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { utf8 } from '#base/bytes.ts';
+import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { fill } from '#bench/load/run.ts';
+import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
+import { median } from '#bench/measure/median.ts';
+import { clientPrefix } from '#bench/measure/processors.ts';
+import {
+  type Shard,
+  type ShardPair,
+  withHoldfast,
+  withValkey,
+} from '#bench/migration/shard-pair.ts';
+import type { Felt, Writing } from '#bench/migration/writers-process.ts';
+import { versionOf } from '#bench/servers/peers.ts';
+import { integer, request } from '#bench/servers/request.ts';
+import { type Group, type GroupContext, progress, scaled, type Settings } from './group.ts';
+
+const WRITERS_PROCESS = join(import.meta.dirname, '../migration/writers-process.ts');
+const WRITERS = 8;
+const REST_MS = 10;
+const WARM_UP_MS = 1000;
+/** Of so many slots one is written to until it has moved. */
+const CHASED_EVERY = 128;
+const LARGE = 'large';
+const LARGE_SLOT = slotOf(LARGE);
+
+interface Case {
+  readonly title: string;
+  readonly items: number;
+  readonly itemBytes: number;
+  readonly slots: readonly [number, number];
+  /** See {@link Writing.chased}. */
+  chased(): string[];
+  fill(shard: Shard, items: number, value: string): Promise<unknown>;
+  /** How many items are there, with those of the writers. */
+  count(shard: Shard): Promise<number>;
+}
+
+const HASH: Case = {
+  title: 'one hash, fields of 300 B',
+  items: 1_000_000,
+  itemBytes: 300,
+  slots: [LARGE_SLOT, LARGE_SLOT],
+  chased: () => [`INCR {${LARGE}}beside`],
+  fill: (shard, items, value) => fill(shard, [`HSET ${LARGE} __next_int__ ${value}`], items, items),
+  count: (shard) => integer(shard, ['HLEN', LARGE]),
+};
+
+const CASES: Readonly<Record<string, Case>> = {
+  keys: {
+    title: 'keys of 1,000 B',
+    items: 1_000_000,
+    itemBytes: 1000,
+    slots: [0, SLOT_COUNT - 1],
+    chased: writesAlongSlots,
+    fill: (shard, items, value) => fill(shard, [`SET key:__next_int__ ${value}`], items, items),
+    count: (shard) => integer(shard, ['DBSIZE']),
+  },
+  string: {
+    ...HASH,
+    title: 'one string',
+    items: 300,
+    itemBytes: 1e6,
+    fill: async (shard, items, value) => {
+      for (let at = items - 1; at >= 0; at--) {
+        await request(shard, ['SETRANGE', LARGE, `${at * value.length}`, value]);
+      }
+    },
+    count: async (shard) => (await integer(shard, ['STRLEN', LARGE])) / 1e6,
+  },
+  hash: HASH,
+  'written-hash': {
+    ...HASH,
+    title: 'one hash that is written to',
+    chased: () => [`HINCRBY ${LARGE} count 1`],
+  },
+};
+
+const HEAD = [
+  '',
+  'seconds',
+  'MB/s',
+  'CPU of source, s',
+  'of target',
+  'cut-over, median ms',
+  'longest',
+  'write p99 before, ms',
+  'meanwhile',
+  'ratio',
+  'longest write before, ms',
+  'meanwhile',
+];
+
+export const moves: Group = { name: 'moves', usual: [], all: Object.keys(CASES), run };
+
+async function run({ settings, cases, directory }: GroupContext): Promise<string> {
+  const version = versionOf('valkey-server');
+  const hasPeer = Number.parseInt(version ?? '0', 10) >= 9;
+  const rows: string[][] = [];
+  for (const name of cases) {
+    for (const withPair of hasPeer ? [withHoldfast, withValkey] : [withHoldfast]) {
+      const cells = await withPair(directory, (pair) => row(pair, CASES[name], settings));
+      progress(`moves, ${cells.join(' | ')}`);
+      rows.push(cells);
+      rmSync(directory, { recursive: true, force: true });
+    }
+  }
+  const peer = hasPeer
+    ? "one of Valkey's is a primary with appendfsync always"
+    : `valkey-server ${version ?? '9'} is left out: CLUSTER MIGRATESLOTS needs version 9 on the PATH`;
+  return (
+    `One move each. A shard of ours has three members; ${peer}. ${WRITERS} writers rest ${REST_MS} ms after each ` +
+    'reply. A cut-over is what one more waits, who writes to a slot as it changes hands. CPU is that of the primary ' +
+    `(of all members), with forks and with what the writers cost:\n\n${table(HEAD, rows)}`
+  );
+}
+
+async function row(pair: ShardPair, one: Case, settings: Settings): Promise<string[]> {
+  const items = scaled(one.items, settings);
+  const megabytes = (items * one.itemBytes) / 1e6;
+  const title = `${pair.title}: ${figure(megabytes)} MB, ${one.title}`;
+  progress(`moves, ${title}: filling`);
+  try {
+    await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
+    await pair.calm();
+    const cells = await measure(pair, one, megabytes, settings);
+    if ((await one.count(pair.target)) < items) throw new Error('not all has arrived');
+    return [title, ...cells];
+  } catch (error) {
+    process.exitCode = 1;
+    return [title, cell(`failed: ${(error as Error).message}`)];
+  }
+}
+
+async function measure(
+  pair: ShardPair,
+  one: Case,
+  megabytes: number,
+  settings: Settings,
+): Promise<string[]> {
+  const { source, target } = pair;
+  const ports = [source.port, target.port] as const;
+  const writing: Writing = { ports, writers: WRITERS, restMs: REST_MS, chased: one.chased() };
+  const [program, ...args] = [...clientPrefix(), process.execPath, WRITERS_PROCESS];
+  const child = spawn(program, [...args, JSON.stringify(writing)], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const feltUntil = async (moment: string): Promise<Felt> => {
+    child.stdin.write(`${moment}\n`);
+    const { value, done } = await lines.next();
+    if (done === true) throw new Error('the writers ended');
+    return JSON.parse(value) as Felt;
+  };
+  try {
+    await feltUntil('started');
+    await sleep(WARM_UP_MS);
+    await feltUntil('warm');
+    await sleep(settings.seconds * 1000);
+    const before = await feltUntil('moving');
+    const meters = [source, target].map(cpuMeter);
+    const startedMs = performance.now();
+    await pair.move(...one.slots);
+    const seconds = (performance.now() - startedMs) / 1000;
+    const cpu = meters.map((read) => read());
+    const { p99Ms, longestMs, cutOversMs } = await feltUntil('moved');
+    return [
+      ...[seconds, megabytes / seconds].map(figure),
+      ...cpu,
+      ...[median(cutOversMs), Math.max(...cutOversMs), before.p99Ms, p99Ms].map(figure),
+      ratio(p99Ms, before.p99Ms),
+      ...[before.longestMs, longestMs].map(figure),
+    ];
+  } finally {
+    child.kill();
+  }
+}
+
+/** What it gives says how much the shard has used from now on. */
+function cpuMeter({ pids }: Shard): () => string {
+  const before = pids.map(cpuSeconds);
+  return () => {
+    const used = pids.map((pid, at) => cpuSeconds(pid) - before[at]);
+    const all = used.reduce((sum, seconds) => sum + seconds);
+    return used.length === 1 ? figure(all) : `${figure(used[0])} (${figure(all)})`;
+  };
+}
+
+/** Of a process and its children that have ended: Valkey sends slots from a fork. */
+function cpuSeconds(pid: number): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}
+
+function writesAlongSlots(): string[] {
+  const writes = new Map<number, string>();
+  for (let i = 0; writes.size < SLOT_COUNT / CHASED_EVERY; i++) {
+    const slot = slotOf(`chased:${i}`);
+    if (slot % CHASED_EVERY === 0) writes.set(slot, `INCR chased:${i}`);
+  }
+  return [...writes].sort(([one], [other]) => one - other).map(([, write]) => write);
+}
+
+function slotOf(key: string): number {
+  return slotOfKey(utf8(key), 0, key.length);
+}

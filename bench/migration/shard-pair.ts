@@ -1,0 +1,174 @@
+/** Two shards between which slots are moved, ours or Valkey's. At first the source has all slots. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { freePort } from '#bench/servers/free-port.ts';
+import { benchDefinition } from '#bench/servers/holdfast.ts';
+import { request } from '#bench/servers/request.ts';
+import { LocalCluster } from '#local/cluster.ts';
+
+const LOOK_MS = 100;
+const PATIENCE_MS = 600_000;
+
+export interface Shard {
+  /** Where its primary takes clients. */
+  readonly port: number;
+  /** Its processes, the primary first. */
+  readonly pids: readonly number[];
+}
+
+export interface ShardPair {
+  readonly title: string;
+  readonly source: Shard;
+  readonly target: Shard;
+  /** Resolves when no snapshot is being made. */
+  calm(): Promise<void>;
+  /** Resolves when the source has given these slots away; rejects when it has given up once. */
+  move(first: number, last: number): Promise<void>;
+}
+
+/** Starts the shards, and stops them when `use` is done. */
+export type WithPair = <T>(directory: string, use: (pair: ShardPair) => Promise<T>) => Promise<T>;
+
+export const withHoldfast: WithPair = async (directory, use) => {
+  const title = 'Holdfast';
+  const definition = benchDefinition({ title, voters: 3, durability: 'sync' });
+  const pids = new Map<string, number>();
+  const cluster = new LocalCluster({
+    definition: { ...definition, spec: { ...definition.spec, numShards: 2 } },
+    directory,
+    basePort: 0,
+    nodeOptions: { maxmemory: 0 },
+    onEvent: (event) => {
+      if (event.type === 'started') pids.set(event.name, event.pid);
+    },
+  });
+  try {
+    await cluster.start();
+    const source = await steered(cluster, '0001', pids);
+    const target = await steered(cluster, '0002', pids);
+    await target.give('0001', 0, SLOT_COUNT - 1);
+    const move = (first: number, last: number): Promise<void> => source.give('0002', first, last);
+    return await use({ title, source, target, move, calm: () => calm(cluster.endpoints) });
+  } finally {
+    await cluster.stop();
+  }
+};
+
+interface SteeredShard extends Shard {
+  give(to: string, first: number, last: number): Promise<void>;
+}
+
+/** From now on the bench alone says which slots the shard gives away. */
+async function steered(
+  cluster: LocalCluster,
+  shard: string,
+  pids: ReadonlyMap<string, number>,
+): Promise<SteeredShard> {
+  const name = await cluster.primaryOf(shard);
+  const members = cluster.members().filter((member) => member.shard === shard);
+  const primary = members.find((member) => member.name === name);
+  if (primary === undefined) throw new Error(`shard ${shard} has no primary`);
+  const client = cluster.clientOf(primary.name);
+  const putMoves = client.putMoves.bind(client);
+  let goal: Parameters<typeof putMoves>[0] = { to: [] };
+  // local mode, which has the same client, would even the slots out again
+  client.putMoves = () => putMoves(goal);
+  const others = members.filter((member) => member !== primary);
+  return {
+    port: primary.ports.client,
+    pids: [primary, ...others].map((member) => pids.get(member.name) ?? 0),
+    give: async (to, first, last) => {
+      goal = { to: [{ shard: to, slots: [[first, last]] }] };
+      await putMoves(goal);
+      await until('slots have moved', async () => {
+        const { moves } = await cluster.statusOf(primary.name);
+        if (!moves) throw new Error(`${primary.name} is the primary no more`);
+        if (moves.lastFailure !== null) throw new Error(moves.lastFailure.reason);
+        return moves.slotsToGo === 0;
+      });
+      goal = { to: [] };
+    },
+  };
+}
+
+/** Two primaries without replicas, each with a log that is synced before a reply. */
+export const withValkey: WithPair = async (directory, use) => {
+  const stops: (() => Promise<unknown>)[] = [];
+  try {
+    const source = await startValkey(`${directory}/source`, stops);
+    const target = await startValkey(`${directory}/target`, stops);
+    await request(source, ['CLUSTER', 'ADDSLOTSRANGE', '0', `${SLOT_COUNT - 1}`]);
+    await request(source, ['CLUSTER', 'MEET', '127.0.0.1', `${target.port}`, `${target.busPort}`]);
+    for (const shard of [source, target]) {
+      await until('the cluster is formed', async () =>
+        (await request(shard, ['CLUSTER', 'INFO'])).includes('cluster_state:ok'),
+      );
+    }
+    const [, id] = (await request(target, ['CLUSTER', 'MYID'])).split('\r\n');
+    const move = async (first: number, last: number): Promise<void> => {
+      const range = ['SLOTSRANGE', `${first}`, `${last}`];
+      await request(source, ['CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', id]);
+      await until('slots have moved', async () => {
+        const words = (await request(source, ['CLUSTER', 'GETSLOTMIGRATIONS'])).split('\r\n');
+        if (words.includes('failed')) throw new Error(words[words.indexOf('message') + 2]);
+        return words.includes('success');
+      });
+    };
+    return await use({ title: 'Valkey', source, target, move, calm: () => calm([source]) });
+  } finally {
+    await Promise.all(stops.map((stop) => stop()));
+  }
+};
+
+async function startValkey(
+  directory: string,
+  stops: (() => Promise<unknown>)[],
+): Promise<Shard & { readonly busPort: number }> {
+  mkdirSync(directory, { recursive: true });
+  const [port, busPort] = await Promise.all([freePort(), freePort()]);
+  const config = {
+    port,
+    bind: '127.0.0.1',
+    dir: directory,
+    save: '',
+    appendonly: 'yes',
+    appendfsync: 'always',
+    'cluster-enabled': 'yes',
+    'cluster-port': busPort,
+  };
+  const args = Object.entries(config).flatMap(([name, value]) => [`--${name}`, `${value}`]);
+  const child = spawn('valkey-server', args, { stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  // it ends what it has forked
+  const end = (): boolean => child.kill('SIGTERM');
+  process.once('exit', end);
+  stops.push(() => {
+    process.off('exit', end);
+    end();
+    return ended;
+  });
+  await until('valkey-server answers', async () => {
+    if (child.exitCode !== null) throw new Error(`valkey-server ended with ${child.exitCode}`);
+    return (await request({ port }, ['PING']).catch(() => '')) !== '';
+  });
+  return { port, busPort, pids: [child.pid ?? 0] };
+}
+
+async function calm(servers: readonly { readonly port: number }[]): Promise<void> {
+  for (const server of servers) {
+    await until('no snapshot is made', async () => {
+      return !(await request(server, ['INFO', 'persistence'])).includes('_in_progress:1');
+    });
+  }
+}
+
+async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  while (!(await isSo())) {
+    if (performance.now() > deadlineMs) throw new Error(`waited in vain until ${what}`);
+    await sleep(LOOK_MS);
+  }
+}

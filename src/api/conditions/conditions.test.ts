@@ -1,0 +1,68 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ACL_CONDITIONS, USER_CONDITIONS } from './access.ts';
+import { CLUSTER_CONDITIONS, mergeConditions, ONLY_WHILE_TRUE } from './conditions.ts';
+import { SNAPSHOT_CONDITIONS } from './snapshot.ts';
+
+const ready = {
+  type: 'Ready',
+  status: 'True',
+  reason: 'AllSlotsServed',
+  message: 'all slots are served',
+} as const;
+
+test('the time of a condition moves only with its status', () => {
+  const first = mergeConditions<typeof CLUSTER_CONDITIONS>([], [ready], 1, '2026-01-01T00:00:00Z');
+  const reason = 'ShardUnavailable';
+  const same = mergeConditions<typeof CLUSTER_CONDITIONS>(
+    first,
+    [{ ...ready, message: 'other words' }],
+    2,
+    '2026-01-02T00:00:00Z',
+  );
+  expect(same[0]).toMatchObject({
+    message: 'other words',
+    observedGeneration: 2,
+    lastTransitionTime: '2026-01-01T00:00:00Z',
+  });
+  const changed = mergeConditions<typeof CLUSTER_CONDITIONS>(
+    same,
+    [{ ...ready, status: 'False', reason }],
+    2,
+    '2026-01-03T00:00:00Z',
+  );
+  expect(changed[0]).toMatchObject({ reason, lastTransitionTime: '2026-01-03T00:00:00Z' });
+});
+
+test('a message has at most 1000 characters, and half a character is none', () => {
+  const message = `${'x'.repeat(998)}🙂🙂`;
+  const [condition] = mergeConditions<typeof CLUSTER_CONDITIONS>(
+    [],
+    [{ ...ready, message }],
+    1,
+    '',
+  );
+  expect(condition.message).toHaveLength(1000);
+  expect(condition.message.isWellFormed()).toBe(true);
+});
+
+test('types and reasons are CamelCase words, and some code sets each of them', () => {
+  const root = join(import.meta.dirname, '../..');
+  const sources = readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /^(?:api|kube|local|operator)\b.*\.ts$/.test(file))
+    .filter((file) => !/\.test\.ts$|testing|^api.conditions.(?:conditions|page)/.test(file))
+    .map((file) => readFileSync(join(root, file), 'utf8'))
+    .join('');
+  const tables = [CLUSTER_CONDITIONS, USER_CONDITIONS, ACL_CONDITIONS, SNAPSHOT_CONDITIONS];
+  for (const [type, { reasons }] of tables.flatMap((table) => Object.entries(table))) {
+    for (const word of [type, ...Object.keys(reasons)]) {
+      expect(word).toMatch(/^[A-Z][A-Za-z]+$/);
+      expect(sources).toContain(`'${word}'`);
+    }
+  }
+});
+
+test('kstatus conditions exist only while they are true', () => {
+  expect(ONLY_WHILE_TRUE).toEqual(['Reconciling', 'Stalled', 'CPULimited', 'ProtectionIncomplete']);
+});

@@ -1,0 +1,276 @@
+/** The CEL rules of MemoryCluster (S1, S2, …), each beside the function that says the same. */
+import { onePlaceRule } from './backups.ts';
+import type { MemoryClusterSpec } from './memorycluster.ts';
+import { orEmpty, rule, transition } from './schema/rules.ts';
+import type { Rule } from './schema/rules.ts';
+
+/** Most members that hold data, over all shards; MemoryDB's limit. */
+export const MAX_DATA_MEMBERS = 500;
+
+/** Ports of the members that clients cannot have: metrics, admin, peer. */
+export const RESERVED_PORTS: readonly number[] = [9121, 9443, 16379, 16380];
+
+type Resources = MemoryClusterSpec['resources'];
+
+function hasMemoryLimit(resources: Resources): boolean {
+  const { requests, limits } = resources;
+  const unset = Object.keys(requests).length === 0 && Object.keys(limits).length === 0;
+  return unset || limits.memory !== undefined;
+}
+
+/** The CEL of S6 for the resources at `path`; unset resources pass. */
+function memoryLimitCel(path: string): string {
+  const given = (amount: string): string => `${path}.?${amount}.hasValue()`;
+  const others = ['requests.?cpu', 'requests.?memory', 'limits.?cpu'].map(given);
+  return `${given('limits.?memory')} || !(${others.join(' || ')})`;
+}
+
+/** May a user give a pod this label or annotation? */
+function isFree(key: string): boolean {
+  return !key.startsWith('holdfast.dev/') && !key.startsWith('app.kubernetes.io/');
+}
+
+function freeKeysCel(path: string): string {
+  return (
+    `(!has(${path}) || ${path}.all(key, !key.startsWith('holdfast.dev/') && ` +
+    `!key.startsWith('app.kubernetes.io/')))`
+  );
+}
+
+type Peer = NonNullable<MemoryClusterSpec['access']['from']>[number];
+type Selector = NonNullable<Peer['podSelector']>;
+
+/** Either addresses or selectors, and something at all. */
+function isOneKind({ ipBlock, podSelector, namespaceSelector }: Peer): boolean {
+  const selects = podSelector !== undefined || namespaceSelector !== undefined;
+  return selects !== (ipBlock !== undefined);
+}
+
+function hasGoodValues(selector: Selector | undefined): boolean {
+  return (selector?.matchExpressions ?? []).every(
+    ({ operator, values }) => (operator === 'In' || operator === 'NotIn') === values.length > 0,
+  );
+}
+
+function goodValuesCel(path: string): string {
+  return (
+    `(!has(${path}) || !has(${path}.matchExpressions) || ${path}.matchExpressions.all(one, ` +
+    `(one.operator in ['In', 'NotIn']) == (has(one.values) && one.values.size() > 0)))`
+  );
+}
+
+/** The CEL `test` of every `peer` that may connect. */
+function peersCel(test: string): string {
+  return `!has(self.access) || !has(self.access.from) || self.access.from.all(peer, ${test})`;
+}
+
+const MANIFEST = ['restoreFrom', 'manifest'];
+const ORIGIN = ['restoreFrom', 'snapshotName'];
+/** Has restoreFrom.backups this kind of place? */
+const [IN_VOLUME, IN_BUCKET] = ['volumeClaim', 's3'].map(
+  (kind) => `self.restoreFrom.?backups.?${kind}.hasValue()`,
+);
+const SECRET = ['encryption', 'secretName'];
+
+function isOneOrigin({
+  snapshotName,
+  manifest,
+  backups: { volumeClaim, s3 },
+}: NonNullable<MemoryClusterSpec['restoreFrom']>): boolean {
+  const places = [volumeClaim, s3].filter((place) => place !== undefined).length;
+  return snapshotName === '' ? manifest !== '' && places === 1 : manifest === '' && places === 0;
+}
+
+const judged: readonly Rule<MemoryClusterSpec>[] = [
+  rule({
+    id: 'S1',
+    name: 'NodeCount',
+    field: 'numShards',
+    cel: `self.numShards * (self.numReplicasPerShard + 1) <= ${MAX_DATA_MEMBERS}`,
+    message: `numShards × (numReplicasPerShard + 1) must be at most ${MAX_DATA_MEMBERS}`,
+    check: (self) => self.numShards * (self.numReplicasPerShard + 1) <= MAX_DATA_MEMBERS,
+  }),
+  rule({
+    id: 'S2',
+    name: 'PortReserved',
+    field: 'port',
+    cel: `!(self.port in [${RESERVED_PORTS.join(', ')}])`,
+    message: `port must not be ${RESERVED_PORTS.join(', ')}: members use these themselves`,
+    check: (self) => !RESERVED_PORTS.includes(self.port),
+  }),
+  rule({
+    id: 'S4',
+    name: 'PlainNeedsOpenAccess',
+    field: 'aclName',
+    cel: "self.tlsEnabled || self.aclName == 'open-access'",
+    message: 'without TLS the ACL must be open-access: passwords would travel in the clear',
+    check: (self) => self.tlsEnabled || self.aclName === 'open-access',
+  }),
+  rule({
+    id: 'S6',
+    name: 'MemoryLimit',
+    field: 'resources',
+    cel: memoryLimitCel('self.?resources'),
+    message: 'resources, when set, must have limits.memory: maxmemory follows from it',
+    check: (self) => hasMemoryLimit(self.resources),
+  }),
+  rule({
+    id: 'S6',
+    name: 'LogMemoryLimit',
+    field: 'transactionLog.resources',
+    cel: memoryLimitCel('self.transactionLog.?resources'),
+    message: 'transactionLog.resources, when set, must have limits.memory',
+    check: (self) => hasMemoryLimit(self.transactionLog.resources),
+  }),
+  rule({
+    id: 'S7',
+    name: 'ReservedMetadata',
+    field: 'podMetadata',
+    cel:
+      `!has(self.podMetadata) || (${freeKeysCel('self.podMetadata.labels')} && ` +
+      `${freeKeysCel('self.podMetadata.annotations')})`,
+    message: 'keys of podMetadata must not begin with holdfast.dev/ or app.kubernetes.io/',
+    check: (self) =>
+      Object.keys(self.podMetadata.labels).every(isFree) &&
+      Object.keys(self.podMetadata.annotations).every(isFree),
+  }),
+  rule({
+    id: 'S8',
+    name: 'OneSource',
+    field: 'tls',
+    cel: "!(has(self.tls.issuerRef) && self.tls.?secretName.orValue('') != '')",
+    message: 'tls.issuerRef and tls.secretName exclude each other',
+    check: (self) => self.tls.issuerRef === undefined || self.tls.secretName === '',
+  }),
+  rule({
+    id: 'S9',
+    name: 'LogCopies',
+    field: 'transactionLog.copies',
+    cel: 'self.transactionLog.copies in [3, 5, 7]',
+    message: 'transactionLog.copies must be 3, 5 or 7',
+    check: (self) => [3, 5, 7].includes(self.transactionLog.copies),
+  }),
+  rule({
+    id: 'S11',
+    name: 'PeerKind',
+    field: 'access.from',
+    cel: peersCel('has(peer.ipBlock) != (has(peer.podSelector) || has(peer.namespaceSelector))'),
+    message:
+      'a peer of access.from has either ipBlock, or podSelector or namespaceSelector or both',
+    onlyWhenWritten: true,
+    check: (self) => (self.access.from ?? []).every(isOneKind),
+  }),
+  rule({
+    id: 'S12',
+    name: 'PeerValues',
+    field: 'access.from',
+    cel: peersCel(
+      `${goodValuesCel('peer.podSelector')} && ${goodValuesCel('peer.namespaceSelector')}`,
+    ),
+    message:
+      'in selectors of access.from, In and NotIn need values, Exists and DoesNotExist have none',
+    onlyWhenWritten: true,
+    check: (self) =>
+      (self.access.from ?? []).every(
+        (peer) => hasGoodValues(peer.podSelector) && hasGoodValues(peer.namespaceSelector),
+      ),
+  }),
+  rule({
+    id: 'S13',
+    name: 'LoggedReadsNeedSync',
+    field: 'reads',
+    cel: "self.reads == 'lease' || self.durability == 'sync'",
+    message: 'reads: log needs durability: sync',
+    check: (self) => self.reads === 'lease' || self.durability === 'sync',
+  }),
+  rule({
+    id: 'S14',
+    name: 'PlainIsOneShard',
+    field: 'clusterMode',
+    cel: 'self.clusterMode || self.numShards == 1',
+    message: 'clusterMode: false needs numShards: 1, since a plain Redis has all keys in one place',
+    check: (self) => self.clusterMode || self.numShards === 1,
+  }),
+  onePlaceRule('S16', 'backups'),
+  onePlaceRule('S16', 'backupCopies'),
+  rule({
+    id: 'S17',
+    name: 'RestorePlace',
+    field: 'restoreFrom',
+    cel:
+      `!has(self.restoreFrom) || (${orEmpty('self', ORIGIN)} == '' ? ` +
+      `${orEmpty('self', MANIFEST)} != '' && ${IN_VOLUME} != ${IN_BUCKET} : ` +
+      `${orEmpty('self', MANIFEST)} == '' && !${IN_VOLUME} && !${IN_BUCKET})`,
+    message:
+      'restoreFrom names either a Snapshot, by snapshotName, or a backup, by manifest and backups with volumeClaim or s3',
+    check: ({ restoreFrom }) => restoreFrom === undefined || isOneOrigin(restoreFrom),
+  }),
+  rule({
+    id: 'S18',
+    name: 'OneOrigin',
+    field: 'restoreFrom',
+    cel: `!has(self.restoreFrom) || ${orEmpty('self', ['snapshotName'])} == ''`,
+    message: 'snapshotName and restoreFrom exclude each other',
+    check: (self) => self.restoreFrom === undefined || self.snapshotName === '',
+  }),
+];
+
+const transitions: readonly Rule<MemoryClusterSpec>[] = [
+  transition({
+    id: 'S2',
+    name: 'PortImmutable',
+    field: 'port',
+    cel: '!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)',
+    message: 'port cannot be changed',
+    check: (self, old) => self.port === old.port,
+  }),
+  transition({
+    id: 'S3',
+    name: 'TlsImmutable',
+    field: 'tlsEnabled',
+    cel: '!has(oldSelf.tlsEnabled) || (has(self.tlsEnabled) && self.tlsEnabled == oldSelf.tlsEnabled)',
+    message: 'tlsEnabled cannot be changed',
+    check: (self, old) => self.tlsEnabled === old.tlsEnabled,
+  }),
+  transition({
+    id: 'S5',
+    name: 'RestoreImmutable',
+    field: 'snapshotName',
+    cel: `${orEmpty('self', ['snapshotName'])} == ${orEmpty('oldSelf', ['snapshotName'])}`,
+    message: 'snapshotName cannot be changed: only a new cluster starts from a snapshot',
+    check: (self, old) => self.snapshotName === old.snapshotName,
+  }),
+  transition({
+    id: 'S5',
+    name: 'RestoreFromImmutable',
+    field: 'restoreFrom',
+    cel: [MANIFEST, ORIGIN]
+      .map((path) => `${orEmpty('self', path)} == ${orEmpty('oldSelf', path)}`)
+      .join(' && '),
+    message: 'restoreFrom cannot name another backup: only a new cluster starts from one',
+    check: (self, old) =>
+      self.restoreFrom?.manifest === old.restoreFrom?.manifest &&
+      self.restoreFrom?.snapshotName === old.restoreFrom?.snapshotName,
+  }),
+  transition({
+    id: 'S10',
+    name: 'EncryptionImmutable',
+    field: 'storage',
+    cel:
+      `${orEmpty('oldSelf.storage', SECRET)} == '' || ` +
+      `${orEmpty('self.storage', SECRET)} == ${orEmpty('oldSelf.storage', SECRET)}`,
+    message: 'storage.encryption.secretName cannot be changed once set',
+    check: (self, old) =>
+      ['', self.storage.encryption.secretName].includes(old.storage.encryption.secretName),
+  }),
+  transition({
+    id: 'S15',
+    name: 'ClusterModeStays',
+    field: 'clusterMode',
+    cel: 'self.clusterMode || (has(oldSelf.clusterMode) && !oldSelf.clusterMode)',
+    message: 'clusterMode cannot be turned off: only a new cluster can be a plain Redis',
+    check: (self, old) => self.clusterMode || !old.clusterMode,
+  }),
+];
+
+export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [...judged, ...transitions];

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { andMore } from './truncated-list.ts';
+
+test('a short list is whole', () => {
+  expect(andMore([])).toBe('');
+  expect(andMore(['one'])).toBe('one');
+  expect(andMore(['one', 'two'], '; ')).toBe('one; two');
+});
+
+test('a long list is cut, with how much more there is', () => {
+  const names = Array.from({ length: 500 }, (_, at) => `shop-${String(at + 1).padStart(4, '0')}`);
+  const text = andMore(names);
+  const [, last, more] = /shop-([0-9]+) and ([0-9]+) more$/.exec(text) ?? [];
+  expect(Number(last) + Number(more)).toBe(500);
+  expect(text.length).toBeLessThan(650);
+});
+
+test('the first item is there, however long it is', () => {
+  expect(andMore(['x'.repeat(5000), 'y'])).toBe(`${'x'.repeat(5000)} and 1 more`);
+});

@@ -1,0 +1,56 @@
+/**
+ * A stream that comes in parts, on its way into an RDB file. That has the entries in the order of their ids, and a
+ * snapshot in any.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { ByteWriter, compareBytes } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
+import { PART } from '#node/data/stream/parts.ts';
+import { StreamWriter } from '#node/rdb/stream-writer.ts';
+
+const ID_BYTES = 16;
+
+export class HeldStream {
+  readonly #writer = new StreamWriter();
+  readonly #entries = new ByteWriter();
+  /** Where each begins, and then where the last ends. */
+  readonly #starts = [0];
+  #isSorted = true;
+
+  add(part: ByteRange): void {
+    const { bytes, view, start, end } = part;
+    if (bytes[start] !== PART.entry) {
+      this.#writer.add(part);
+      return;
+    }
+    const entries = this.#entries;
+    const starts = this.#starts;
+    const at = entries.length;
+    entries.view(view, start, end);
+    if (starts.length > 1 && this.#compare(starts[starts.length - 2], at) > 0) {
+      this.#isSorted = false;
+    }
+    starts.push(entries.length);
+  }
+
+  /** Writes the whole stream. */
+  finish(out: ByteWriter): void {
+    const { bytes } = this.#entries;
+    const view = viewOf(bytes);
+    const starts = this.#starts;
+    const order = Array.from({ length: starts.length - 1 }, (_, i) => i);
+    if (!this.#isSorted) order.sort((a, b) => this.#compare(starts[a], starts[b]));
+    const part = new ByteRange();
+    for (const i of order) {
+      part.set(bytes, view, starts[i], starts[i + 1]);
+      this.#writer.add(part);
+    }
+    this.#writer.finish(out);
+  }
+
+  /** The order of the entries that begin there. */
+  #compare(a: number, b: number): number {
+    const { bytes } = this.#entries;
+    return compareBytes(bytes, a + 1, a + 1 + ID_BYTES, bytes, b + 1, b + 1 + ID_BYTES);
+  }
+}

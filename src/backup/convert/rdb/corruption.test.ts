@@ -1,0 +1,104 @@
+/** Files with a byte changed, cut off, or lies in them: an error that says where, never another content. */
+import { expect, test } from 'vitest';
+import { fromLatin1 } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
+import { drawSamples } from '#node/rdb/testing/forms.ts';
+import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { addEntry, makePending } from '#node/keyspace/testing/stream-model.ts';
+import { NO_TAKER } from '#backup/convert/null-visitor.ts';
+import { RdbCorruptError } from './corrupt-error.ts';
+import { RdbReader } from './reader.ts';
+import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
+
+const NO_DAMAGE = /^nothing|outside/;
+
+/** What is wrong with a file; fails when that is anything but damage at a place in it. */
+function damageOf(file: Uint8Array, taker: RecordTaker | null = NO_TAKER): string {
+  try {
+    const open = () => (taker === null ? new Driver('replica').keyspace.load() : taker);
+    const reader = new RdbReader({ open, databases: 16, nowMs: 0 });
+    for (let at = 0; at < file.length; at += 4096) reader.push(file.subarray(at, at + 4096));
+    reader.end();
+  } catch (error) {
+    if (!(error instanceof RdbCorruptError)) throw error;
+    const isInFile = error.offset >= 0 && error.offset <= file.length;
+    return isInFile ? error.what : 'damage outside of the file';
+  }
+  return 'nothing';
+}
+
+async function streams(): Promise<Uint8Array> {
+  const { keyspace } = new Driver('primary');
+  for (let i = 1; i <= 130; i++) addEntry(keyspace, 's', i * 3, `text ${i % 7}`);
+  makePending(keyspace, 's', 20);
+  return await exportRdb(keyspace, 11);
+}
+
+function drawn(seed: number): Uint8Array {
+  const file = new RdbFile(11).op(254, 0).op(251, 20, 1).expiry(2_000_000);
+  for (const [i, sample] of drawSamples(new Prng(seed)).entries()) file.value(`key ${i}`, sample);
+  return file.end();
+}
+
+test('a file with any byte changed is refused', async () => {
+  const random = new Prng(7);
+  for (const file of [await streams(), drawn(1), drawn(2), drawn(3)]) {
+    expect(damageOf(file)).toBe('nothing');
+    for (let round = 0; round < 150; round++) {
+      const at = round < 12 ? round : random.below(file.length);
+      const changed = file.slice();
+      changed[at] ^= 1 << random.below(8);
+      expect([at, damageOf(changed)]).toEqual([at, expect.not.stringMatching(NO_DAMAGE)]);
+    }
+  }
+});
+
+test('a file that is cut off is refused, wherever that is', async () => {
+  const random = new Prng(8);
+  for (const file of [await streams(), drawn(4)]) {
+    for (let round = 0; round < 150; round++) {
+      const length = round < 12 ? round : random.below(file.length);
+      expect([length, damageOf(file.slice(0, length))]).toEqual([length, 'the file ends early']);
+    }
+    const longer = new Uint8Array(file.length + 1);
+    longer.set(file);
+    expect(damageOf(longer)).toBe('bytes after the end');
+  }
+});
+
+test('no memory is taken, and no work done, for a length that was only read', () => {
+  const huge = [0x81, 0x00, 255, 255, 255, 255, 255, 255, 255];
+  const many = [0x80, 0x7f, 0, 0, 0];
+  const cases: [name: string, type: number, bytes: number[]][] = [
+    ['string', 0, huge],
+    ['set', 2, many],
+    ['list', 1, huge],
+    ['hash', 4, many],
+    ['quicklist', 18, huge],
+    ['stream', 21, huge],
+    ['module', 7, [...huge, 5, ...huge]],
+    ['compressed string', 0, [0xc3, 4, 0x80, 0x1d, 0xcd, 0x65, 0, 0, 0x61, 0xe0, 0xff]],
+  ];
+  for (const [name, type, bytes] of cases) {
+    const file = new RdbFile()
+      .bytes(type)
+      .string('k')
+      .bytes(...bytes);
+    expect([name, damageOf(file.set('a', 'b').end())]).not.toEqual([name, 'nothing']);
+  }
+});
+
+test('what comes twice is refused', () => {
+  const twice = new RdbFile().set('k', 'v').set('k', 'w').end();
+  expect(damageOf(twice, null)).toContain('a key is there once');
+  const member = new RdbFile().bytes(2).string('s').bytes(2).string('m').string('m').end();
+  expect(damageOf(member, null)).toContain('a member is there once');
+});
+
+test('what is no RDB file, or one of a version that is not known, is named', () => {
+  expect(damageOf(fromLatin1('VALKEY080\xff'))).toContain('Valkey 9');
+  expect(damageOf(new RdbFile(13).end())).toContain('version 13');
+  expect(damageOf(new RdbFile(5).end())).toContain('version 5');
+  expect(damageOf(new Uint8Array(100))).toBe('no RDB file');
+});

@@ -1,0 +1,88 @@
+/** How OBJECT ENCODING would name a collection of an RDB file after a Redis 7.2 had loaded it. */
+import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/list/listpack-bytes.ts';
+import {
+  defaultLimits,
+  listEncodingAfterGrowing,
+  setEncodingAfterAdd,
+} from '#node/keyspace/encodings.ts';
+import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from '#node/keyspace/record.ts';
+import type { RdbInput } from '#node/rdb/input.ts';
+import { skipElement } from '#node/rdb/loose.ts';
+import { Piece } from '#node/rdb/piece.ts';
+import { RDB_TYPE } from '#node/rdb/value-types.ts';
+
+const LIMITS = defaultLimits();
+/** No list with more elements is a listpack, whatever they are. */
+const MOST_IN_LISTPACK = 4096;
+
+/** Of one that stands in one string, which has `bytes`. */
+export function packedEncoding(type: number, size: number, bytes: number): number {
+  switch (type) {
+    case RDB_TYPE.listZiplist:
+      return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, bytes, size);
+    case RDB_TYPE.setIntset:
+      return size <= LIMITS.setMaxIntsetEntries ? ENCODING_SMALL : ENCODING_LARGE;
+    case RDB_TYPE.setListpack:
+      return size <= LIMITS.setMaxListpackEntries ? ENCODING_LISTPACK_SET : ENCODING_LARGE;
+    case RDB_TYPE.zsetZiplist:
+    case RDB_TYPE.zsetListpack:
+      return size <= LIMITS.zsetMaxListpackEntries ? ENCODING_SMALL : ENCODING_LARGE;
+    default:
+      return size <= LIMITS.hashMaxListpackEntries ? ENCODING_SMALL : ENCODING_LARGE;
+  }
+}
+
+/** Of a list that is a chain of nodes. */
+export function chainEncoding(size: number, nodes: number, firstNodeBytes: number): number {
+  if (nodes !== 1 || firstNodeBytes === 0) return ENCODING_LARGE;
+  return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, firstNodeBytes, size);
+}
+
+/**
+ * Of one whose elements stand one after the other from where the input is, which stays there. Looks no further than a
+ * small one could reach.
+ */
+export function looseEncoding(input: RdbInput, type: number, size: number): number {
+  const { at } = input;
+  let encoding: number;
+  if (type === RDB_TYPE.list) encoding = ofList(input, size);
+  else if (type === RDB_TYPE.set) encoding = ofSet(input, size);
+  else encoding = ofPairs(input, type, size);
+  input.at = at;
+  return encoding;
+}
+
+function ofList(input: RdbInput, size: number): number {
+  if (size > MOST_IN_LISTPACK) return ENCODING_LARGE;
+  const element = new Piece();
+  let encoding = ENCODING_SMALL;
+  let bytes = EMPTY_LISTPACK_BYTES;
+  for (let count = 1; count <= size && encoding !== ENCODING_LARGE; count++) {
+    input.string(element);
+    bytes += listpackEntryBytes(element.bytes, element.start, element.end);
+    encoding = listEncodingAfterGrowing(encoding, LIMITS, bytes, count);
+  }
+  return encoding;
+}
+
+function ofSet(input: RdbInput, size: number): number {
+  if (size > LIMITS.setMaxIntsetEntries) return ENCODING_LARGE;
+  const member = new Piece();
+  let encoding = ENCODING_SMALL;
+  for (let count = 1; count <= size && encoding !== ENCODING_LARGE; count++) {
+    input.string(member);
+    encoding = setEncodingAfterAdd(encoding, LIMITS, count, member.bytes, member.start, member.end);
+  }
+  return encoding;
+}
+
+function ofPairs(input: RdbInput, type: number, size: number): number {
+  const isHash = type === RDB_TYPE.hash || type === RDB_TYPE.hashTimed;
+  const most = isHash ? LIMITS.hashMaxListpackEntries : LIMITS.zsetMaxListpackEntries;
+  const longest = isHash ? LIMITS.hashMaxListpackValue : LIMITS.zsetMaxListpackValue;
+  if (size > most) return ENCODING_LARGE;
+  for (let left = size; left > 0; left--) {
+    if (skipElement(input, type) > longest) return ENCODING_LARGE;
+  }
+  return ENCODING_SMALL;
+}

@@ -1,0 +1,66 @@
+/** Backups as RDB files: what a snapshot has in another order, and more than one part. */
+import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
+import { addEntry, idAt } from '#node/keyspace/testing/stream-model.ts';
+import { fromLatin1 } from '#base/bytes.ts';
+import { FileMaker, fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { loadRdb, rdbOf } from '#backup/convert/testing/rdb-file.ts';
+
+const NEW_HEAD = { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES };
+
+for (const [seed, keys, elements] of [
+  [1, 5, 2000],
+  [2, 40, 300],
+]) {
+  test(`values that changed while they were written are whole (seed ${seed})`, async () => {
+    const random = new Prng(seed);
+    const driver = new Driver('primary');
+    const changes = new RandomChanges(driver, random, { keys, elements, drops: false });
+    for (let i = 0; i < 3 * elements + 20 * keys; i++) changes.change();
+    const expected = driver.describeAll();
+    const maker = new FileMaker({ ...NEW_HEAD, shardTimeMs: driver.keyspace.nowMs });
+    maker.writer.begin(driver.keyspace);
+    while (!maker.writer.step(1 + random.below(20))) {
+      for (let i = random.below(10); i > 0; i--) changes.change();
+    }
+    const back = loadRdb(await rdbOf([maker.bytes], 12));
+    expect(back.driver.describeAll()).toEqual(expected);
+  });
+}
+
+test('the entries of a stream are in their order, whichever was deleted first', async () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const name = fromLatin1('s');
+  const changes = new Prng(3);
+  for (let i = 1; i <= 2000; i++) addEntry(keyspace, 's', i, `text ${i}`);
+  const expected = driver.describeAll();
+  const maker = new FileMaker(NEW_HEAD);
+  maker.writer.begin(keyspace);
+  while (!maker.writer.step(20)) keyspace.streams.delete(name, 0, 1, idAt(1 + changes.below(2000)));
+  expect(driver.describeAll()).not.toEqual(expected);
+  expect(loadRdb(await rdbOf([maker.bytes], 11)).driver.describeAll()).toEqual(expected);
+});
+
+test('databases that have changed places are where clients see them', async () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  driver.set('k', 'was in 0');
+  keyspace.places.swap(0, 5);
+  driver.set('l', 'is in 5', 9_000_000);
+  const { content } = loadRdb(await rdbOf([fileOf(keyspace, NEW_HEAD)], 10));
+  expect(content.databases).toEqual([{ number: 5, keys: 2, expiring: 1 }]);
+});
+
+test('all parts of a backup are in one file', async () => {
+  const parts = ['a', 'b', 'c'].map((key) => {
+    const driver = new Driver('primary');
+    driver.set(key, `value of ${key}`);
+    return fileOf(driver.keyspace, NEW_HEAD);
+  });
+  const { driver } = loadRdb(await rdbOf(parts, 10));
+  expect([...driver.describeAll().keys()].sort()).toEqual(['a', 'b', 'c']);
+});

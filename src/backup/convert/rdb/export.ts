@@ -1,0 +1,104 @@
+/** The two passes by which a backup becomes an RDB file (export-plan.ts). */
+import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
+import type { Library } from '#node/keyspace/libraries.ts';
+import { Crc64 } from '#node/rdb/crc64.ts';
+import { writeLength } from '#node/rdb/lengths.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { OPCODE } from './opcodes.ts';
+import type { ExportedPart, RdbPlan, RdbVersion } from './export-plan.ts';
+import { RdbRecords } from './record-writer.ts';
+
+/** The opcode, and the checksum. */
+const END_BYTES = 9;
+
+/**
+ * Reads all parts, and says what the file will be. Rejects with SnapshotCorruptError when one is damaged, and with what
+ * a source throws.
+ */
+export async function planRdb(
+  parts: readonly ExportedPart[],
+  version: RdbVersion,
+): Promise<RdbPlan> {
+  const records = new RdbRecords(version, null);
+  const libraries = new Map<string, Library>();
+  let sizeBytes = END_BYTES;
+  for await (const piece of readParts(parts, records, libraries)) sizeBytes += piece.length;
+  const databases = records.keys.map((keys, place) => ({
+    number: records.databaseIn[place],
+    keys,
+    expiring: records.expiring[place],
+  }));
+  const plan = {
+    version,
+    databases: databases.filter(({ keys }) => keys > 0).sort((a, b) => a.number - b.number),
+    libraries,
+    hashesWithoutTimes: records.hashesWithoutTimes,
+    databaseIn: records.databaseIn,
+  };
+  return { ...plan, sizeBytes: sizeBytes + beginning(plan).length };
+}
+
+/** The file, in pieces that are good until the next is asked for. */
+export async function* writeRdb(
+  parts: readonly ExportedPart[],
+  plan: RdbPlan,
+): AsyncGenerator<Uint8Array> {
+  const crc = new Crc64();
+  const first = beginning(plan);
+  crc.add(first, 0, first.length);
+  yield first;
+  const records = new RdbRecords(plan.version, plan.databaseIn);
+  for await (const piece of readParts(parts, records, new Map())) {
+    crc.add(piece, 0, piece.length);
+    yield piece;
+  }
+  const end = new ByteWriter();
+  end.uint8(OPCODE.end);
+  crc.add(end.bytes, 0, 1);
+  end.uint32(crc.low >>> 0);
+  end.uint32(crc.high >>> 0);
+  yield end.copy();
+}
+
+/** What becomes of the records of all parts. */
+async function* readParts(
+  parts: readonly ExportedPart[],
+  records: RdbRecords,
+  libraries: Map<string, Library>,
+): AsyncGenerator<Uint8Array> {
+  for (const { open, slots } of parts) {
+    const reader = new SnapshotReader(null, records).onlySlots(slots);
+    records.nowMs = () => reader.head?.shardTimeMs ?? 0;
+    for await (const bytes of open()) {
+      reader.push(bytes);
+      yield* records.take();
+    }
+    reader.end();
+    for (const library of reader.head?.libraries.values() ?? []) {
+      libraries.set(library.name, library);
+    }
+  }
+}
+
+/** What stands before the records: the functions, and how many keys come, so that a server makes room at once. */
+function beginning({
+  version,
+  libraries,
+  databases,
+}: Pick<RdbPlan, 'version' | 'libraries' | 'databases'>): Uint8Array {
+  const out = new ByteWriter();
+  out.raw(fromLatin1(`REDIS${String(version).padStart(4, '0')}`));
+  for (const { source } of libraries.values()) {
+    out.uint8(OPCODE.function);
+    writeLength(out, source.length);
+    out.raw(source);
+  }
+  for (const { number, keys, expiring } of databases) {
+    out.uint8(OPCODE.selectDatabase);
+    writeLength(out, number);
+    out.uint8(OPCODE.resizeDatabase);
+    writeLength(out, keys);
+    writeLength(out, expiring);
+  }
+  return out.copy();
+}

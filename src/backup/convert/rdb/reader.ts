@@ -1,0 +1,370 @@
+/**
+ * An RDB file of version 6 to 12 → records, in pieces of any size. It trusts nothing: whatever bytes it is given, it
+ * ends in time that depends on how many they are, and takes memory only for what it has got: the value at hand, and of
+ * a hash, set or sorted set whose elements stand one after the other only an element.
+ *
+ * When it throws, a part of the file has been handed on: the caller gives that up. So too when the checksum at the end
+ * is wrong.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { ByteWriter, latin1, text } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
+import { readLibraryName } from '#node/commands/scripting/library-text.ts';
+import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
+import type { Library, LibraryMap } from '#node/keyspace/libraries.ts';
+import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#node/keyspace/record.ts';
+import type { RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
+import { DamagedError, EndedError, ensure, TooLargeError } from '#node/rdb/damage.ts';
+import { Piece } from '#node/rdb/piece.ts';
+import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { AofError } from './aof-error.ts';
+import { NO_TAKER } from '#backup/convert/null-visitor.ts';
+import { type HeadInMaking, RdbCollections } from './collections.ts';
+import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';
+import { RdbCorruptError } from './corrupt-error.ts';
+import { readModuleType, skipModuleItem } from './modules.ts';
+import { OPCODE } from './opcodes.ts';
+import { RdbWindow } from './input-window.ts';
+
+/** `REDIS`, and the version in four digits. */
+const HEADER = /^REDIS(\d{4})$/;
+const HEADER_BYTES = 9;
+const OLDEST_VERSION = 6;
+const NEWEST_VERSION = 12;
+
+/** Types of values that only modules know: what release candidates wrote cannot be passed. */
+const MODULE_BEFORE_GA = 6;
+const MODULE = 7;
+
+/** Of what a file says of itself, so many bytes are looked at. */
+const MOST_SAID = 40;
+
+/** After an attempt that did not have all it needs, so many times as many bytes must be there for the next. */
+const GROWTH = 1.5;
+
+export interface RdbTarget {
+  /** Who gets the records; is asked before the first, when all libraries of functions are known. */
+  readonly open: (libraries: LibraryMap) => RecordTaker;
+  /** How many it has: 1 in cluster mode. Keys of others are left out. */
+  readonly databases: number;
+  /** Its time, which last accesses are counted from. */
+  readonly nowMs: number;
+  /** All that expires has as much time left at `nowMs` as when the file was made, if that is known. */
+  readonly shifts?: boolean;
+}
+
+export class RdbReader {
+  readonly #window = new RdbWindow();
+  readonly #input = this.#window.input;
+  readonly #target: RdbTarget;
+  readonly #collections = new RdbCollections(this.#input, NO_TAKER);
+  #taker: RecordTaker | null = null;
+  #stage: 'header' | 'records' | 'module' | 'checksum' | 'done' = 'header';
+  /** Where in the input that begins which is read now, or again when more has come. */
+  #mark = 0;
+  /** Where the input must end before it is read on. */
+  #enough = 0;
+  #error: unknown = null;
+
+  // What was read
+  #version = 0;
+  #writer = '';
+  #memoryBytes = 0;
+  #createdAtMs = 0;
+  #records = 0;
+  #others = 0;
+  readonly #libraries = new Map<string, Library>();
+  readonly #databases = new Map<number, RdbDatabase>();
+  readonly #modules = new Map<string, ModuleData>();
+
+  // The record at hand
+  #database = 0;
+  readonly #head: HeadInMaking = {
+    type: TYPE_STRING,
+    encoding: STRING_AUTO,
+    expiresAtMs: 0,
+    accessedAt24: 0,
+  };
+  readonly #own = new Piece();
+  readonly #value = new Piece();
+  readonly #named = new ByteWriter();
+  readonly #key = new ByteRange();
+  readonly #accessedNow: number;
+
+  constructor(target: RdbTarget) {
+    this.#target = target;
+    this.#accessedNow = Math.floor(target.nowMs / 1000) % TIME_MODULUS;
+    this.#head.accessedAt24 = this.#accessedNow;
+  }
+
+  /** Takes the next bytes. Throws {@link RdbCorruptError}, {@link AofError}, and whatever the taker throws. */
+  push(bytes: Uint8Array): void {
+    if (this.#error !== null) throw this.#error;
+    const window = this.#window;
+    const before = this.#input.at;
+    window.add(bytes);
+    this.#enough += this.#input.at - before;
+    if (this.#input.end >= this.#enough) this.#read();
+  }
+
+  /** The file ends here. Throws when it is not whole. */
+  end(): RdbContent {
+    if (this.#error !== null) throw this.#error;
+    this.#read();
+    if (this.#stage !== 'done') this.#fail(this.#input.end, 'the file ends early');
+    this.#openTaker();
+    return {
+      version: this.#version,
+      writer: this.#writer,
+      memoryBytes: this.#memoryBytes,
+      createdAtMs: this.#createdAtMs,
+      sizeBytes: this.#window.offsetOf(this.#input.end),
+      records: this.#records,
+      databases: [...this.#databases.values()],
+      libraries: this.#libraries,
+      modules: [...this.#modules.values()],
+      keysOfOtherDatabases: this.#others,
+    };
+  }
+
+  #read(): void {
+    const input = this.#input;
+    try {
+      while (input.at < input.end) {
+        this.#mark = input.at;
+        this.#step();
+      }
+      this.#enough = 0;
+    } catch (error) {
+      input.at = this.#mark;
+      if (error instanceof EndedError) {
+        const { end } = input;
+        this.#enough = Math.max(end + error.missingBytes, (end - this.#mark) * GROWTH + this.#mark);
+      } else if (error instanceof DamagedError || error instanceof TooLargeError) {
+        this.#fail(this.#mark, `not as in a sound file, where ${error.message}`);
+      } else {
+        this.#error = error;
+        throw error;
+      }
+    }
+  }
+
+  #fail(at: number, what: string): never {
+    this.#error = new RdbCorruptError(this.#window.offsetOf(at), what);
+    throw this.#error;
+  }
+
+  #step(): void {
+    const input = this.#input;
+    if (this.#collections.isOpen) {
+      this.#collections.next();
+    } else if (this.#stage === 'records') {
+      const code = input.uint8();
+      if (code < OPCODE.slotInfo) this.#record(code);
+      else this.#opcode(code);
+    } else if (this.#stage === 'module') {
+      if (!skipModuleItem(input)) this.#stage = 'records';
+    } else if (this.#stage === 'header') {
+      this.#readHeader();
+    } else if (this.#stage === 'checksum') {
+      this.#checkSum();
+    } else {
+      this.#fail(input.at, 'bytes after the end');
+    }
+  }
+
+  #readHeader(): void {
+    const input = this.#input;
+    const at = input.skip(HEADER_BYTES);
+    const header = latin1(input.bytes, at, at + HEADER_BYTES);
+    const found = HEADER.exec(header);
+    if (header.startsWith('VALKEY')) this.#fail(at, 'the format of Valkey 9, which is not read');
+    if (found === null) this.#fail(at, 'no RDB file');
+    this.#version = Number(found[1]);
+    if (this.#version < OLDEST_VERSION || this.#version > NEWEST_VERSION) {
+      const known = `${OLDEST_VERSION} to ${NEWEST_VERSION}`;
+      this.#fail(at, `version ${this.#version} of the format; those from ${known} are read`);
+    }
+    this.#stage = 'records';
+  }
+
+  #checkSum(): void {
+    const { crc } = this.#window;
+    const input = this.#input;
+    const at = input.skip(8);
+    const low = input.view.getInt32(at, true);
+    const high = input.view.getInt32(at + 4, true);
+    // a server can be told to make none
+    const isNone = low === 0 && high === 0;
+    if (!isNone && (low !== crc.low || high !== crc.high)) this.#fail(at, 'a wrong checksum');
+    this.#stage = 'done';
+  }
+
+  #opcode(code: number): void {
+    const input = this.#input;
+    const head = this.#head;
+    switch (code) {
+      case OPCODE.expiryMs:
+        this.#expiry(Number(input.view.getBigInt64(input.skip(8), true)));
+        return;
+      case OPCODE.expirySeconds:
+        this.#expiry(input.view.getInt32(input.skip(4), true) * 1000);
+        return;
+      case OPCODE.idle: {
+        // more than half of the circle would be the future
+        const seconds = Math.min(input.length(), TIME_MODULUS / 2);
+        head.accessedAt24 = (this.#accessedNow - seconds + TIME_MODULUS) % TIME_MODULUS;
+        return;
+      }
+      case OPCODE.frequency: {
+        // as a server keeps it that goes by it: the minute, and the count
+        const minute = Math.floor(this.#target.nowMs / 60_000) % 2 ** 16;
+        head.accessedAt24 = minute * 2 ** 8 + input.uint8();
+        return;
+      }
+      case OPCODE.selectDatabase:
+        this.#database = input.length();
+        return;
+      case OPCODE.resizeDatabase:
+        input.length();
+        input.length();
+        return;
+      case OPCODE.slotInfo:
+        for (let i = 0; i < 3; i++) input.length();
+        return;
+      case OPCODE.aux:
+        this.#aux();
+        return;
+      case OPCODE.function:
+        this.#library();
+        return;
+      case OPCODE.functionBefore7:
+        this.#fail(this.#mark, 'functions of a release candidate of Redis 7.0');
+        break;
+      case OPCODE.moduleAux:
+        this.#module(readModuleType(input)).others++;
+        this.#stage = 'module';
+        return;
+      default:
+        // the checksum is of all up to here
+        this.#window.sum();
+        this.#stage = 'checksum';
+    }
+  }
+
+  /** Redis has -1 for never, we 0. */
+  #expiry(atMs: number): void {
+    this.#head.expiresAtMs = atMs === -1 ? 0 : atMs + this.#collections.laterMs || 1;
+  }
+
+  #aux(): void {
+    const input = this.#input;
+    const name = this.#own;
+    const value = this.#value;
+    input.string(name);
+    input.string(value);
+    const field = text(name.bytes, name.start, name.end);
+    const said = text(value.bytes, value.start, Math.min(value.end, value.start + MOST_SAID));
+    const server = /^(\w{1,20})-ver$/.exec(field);
+    if (server !== null) this.#writer = `${server[1]} ${said}`;
+    if (!/^\d{1,15}$/.test(said)) return;
+    if ((field === 'aof-base' || field === 'aof-preamble') && said !== '0') throw new AofError();
+    if (field === 'used-mem') this.#memoryBytes = Number(said);
+    if (field !== 'ctime') return;
+    const { shifts = false, nowMs } = this.#target;
+    this.#createdAtMs = Number(said) * 1000;
+    if (shifts) this.#collections.laterMs = Math.max(0, nowMs - this.#createdAtMs);
+  }
+
+  #library(): void {
+    const source = this.#value;
+    this.#input.string(source);
+    ensure(this.#taker === null, 'functions come before keys');
+    const copy = source.bytes.slice(source.start, source.end);
+    const named = readLibraryName(copy);
+    if ('error' in named) this.#fail(this.#mark, `a library of functions: ${named.error}`);
+    ensure(!this.#libraries.has(named.name), 'a library is there once');
+    this.#libraries.set(named.name, { name: named.name, source: copy });
+  }
+
+  #module(type: string): ModuleData {
+    let data = this.#modules.get(type);
+    if (data === undefined) this.#modules.set(type, (data = { type, keys: 0, others: 0 }));
+    return data;
+  }
+
+  #record(type: number): void {
+    const input = this.#input;
+    const own = this.#own;
+    input.string(own);
+    if (type === MODULE) {
+      this.#module(readModuleType(input)).keys++;
+      this.#stage = 'module';
+      this.#endRecord();
+      return;
+    }
+    if (type === MODULE_BEFORE_GA) this.#fail(this.#mark, 'a value of a module before Redis 4.0');
+    const isTaken = this.#database < Math.min(this.#target.databases, DATABASE_COUNT);
+    const taker = isTaken ? this.#openTaker() : NO_TAKER;
+    const key = this.#name(isTaken ? this.#database : 0);
+    if (type === RDB_TYPE.string) {
+      this.#string(taker, key);
+    } else {
+      this.#collections.taker = taker;
+      // Redis passes over empty ones, too, which old versions could write
+      if (!this.#collections.begin(type, this.#head, key)) {
+        this.#endRecord();
+        return;
+      }
+    }
+    this.#count(isTaken);
+    this.#endRecord();
+  }
+
+  #string(taker: RecordTaker, key: ByteRange): void {
+    const head = this.#head;
+    this.#input.string(this.#value);
+    head.type = TYPE_STRING;
+    head.encoding = STRING_AUTO;
+    ensure(taker.addString(head, key, this.#value), 'a key is there once');
+  }
+
+  #count(isTaken: boolean): void {
+    const number = this.#database;
+    let database = this.#databases.get(number);
+    if (database === undefined) {
+      this.#databases.set(number, (database = { number, keys: 0, expiring: 0 }));
+    }
+    database.keys++;
+    if (this.#head.expiresAtMs !== 0) database.expiring++;
+    if (isTaken) this.#records++;
+    else this.#others++;
+  }
+
+  #endRecord(): void {
+    this.#head.expiresAtMs = 0;
+    this.#head.accessedAt24 = this.#accessedNow;
+  }
+
+  #openTaker(): RecordTaker {
+    return (this.#taker ??= this.#target.open(this.#libraries));
+  }
+
+  /** The name under which a key of a database is kept. */
+  #name(database: number): ByteRange {
+    const { bytes, view, start, end } = this.#own;
+    const key = this.#key;
+    if (hasPrefix(bytes, start, end))
+      this.#fail(this.#mark, 'a key that Holdfast keeps for itself');
+    if (database === 0) {
+      key.set(bytes, view, start, end);
+      return key;
+    }
+    const named = this.#named;
+    named.clear();
+    named.raw(PREFIXES[database]);
+    named.view(view, start, end);
+    key.set(named.bytes, viewOf(named.bytes), 0, named.length);
+    return key;
+  }
+}

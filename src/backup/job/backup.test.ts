@@ -1,0 +1,224 @@
+/** Backups of shards between which slots move meanwhile. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ByteWriter } from '#base/bytes.ts';
+import type { Manifest, SlotRange } from '#backup/catalog/manifest.ts';
+import type { BackupTask, Report } from '#backup/catalog/task.ts';
+import { openStore } from '#backup/store/open.ts';
+import { encodeSlots } from '#node/cluster/descriptor.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { readSnapshotHead } from '#node/snapshot/reader.ts';
+import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
+import type { MemberStatus, MovesStatus } from '#admin-client/wire.ts';
+import { backUp } from './backup.ts';
+import { cutShards } from './cut-points.ts';
+import { ShardSource, type SourceClient } from './shard-source.ts';
+import { folderAt, lastReport } from './testing/made-backup.ts';
+
+const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+
+/** The primary of a shard, with a key for each hundredth slot that it owns. */
+class Member implements SourceClient {
+  slots: readonly SlotRange[];
+  moves = STILL;
+  /** Happens before it is asked how it is. */
+  beforeStatus: () => void = () => undefined;
+  /** Does its log say what it owns? Else it has what it was formed with. */
+  logged = true;
+  cuts = 0;
+  /** Happens after a cut, with its number. */
+  afterCut: (cut: number) => void = () => undefined;
+  /** Happens before a piece is read. */
+  beforePiece: (mostBytes: number) => void = () => undefined;
+  readonly #given: readonly SlotRange[];
+  readonly #files = new Map<number, Uint8Array>();
+
+  constructor(slots: readonly SlotRange[]) {
+    this.slots = slots;
+    this.#given = slots;
+  }
+
+  status(): Promise<MemberStatus> {
+    this.beforeStatus();
+    const slots = this.slots.map((range) => range.join('-'));
+    const record = { slots: this.#given };
+    const known = { role: 'primary', term: 1, memoryBytes: 1000, moves: this.moves, slots, record };
+    // more than this is not looked at
+    return Promise.resolve(known as unknown as MemberStatus);
+  }
+
+  checkpoint(): Promise<{ index: number }> {
+    const index = ++this.cuts;
+    this.#files.set(index, this.#file(index));
+    this.afterCut(index);
+    return Promise.resolve({ index });
+  }
+
+  snapshots() {
+    const files = [...this.#files].map(([index, { length }]) => ({
+      index,
+      term: 1,
+      sizeBytes: length,
+    }));
+    return Promise.resolve(files);
+  }
+
+  snapshotPiece(index: number, offset: number, mostBytes: number): Promise<Uint8Array> {
+    this.beforePiece(mostBytes);
+    const file = this.#files.get(index);
+    if (file === undefined) return Promise.reject(new NodeClientError('SnapshotGone', 'gone'));
+    return Promise.resolve(file.subarray(offset, offset + mostBytes));
+  }
+
+  close(): void {
+    // nothing is open
+  }
+
+  /** It has the same files, and knows nothing of moves. */
+  get replica(): SourceClient {
+    return {
+      status: async () => ({ ...(await this.status()), role: 'replica', moves: null }),
+      checkpoint: () => Promise.reject(new NodeClientError('NotPrimary', 'a replica')),
+      snapshots: () => this.snapshots(),
+      snapshotPiece: (...wanted) => this.snapshotPiece(...wanted),
+      close: () => undefined,
+    };
+  }
+
+  /** A newer file takes the place of all others. */
+  replaceFiles(): void {
+    this.#files.clear();
+    this.#files.set(++this.cuts, this.#file(this.cuts));
+  }
+
+  #file(index: number): Uint8Array {
+    const driver = new Driver('primary');
+    for (const [first, last] of this.slots) {
+      for (let slot = first; slot <= last; slot++) if (slot % 100 === 0) driver.set(`${slot}`, 'v');
+    }
+    const ownership = new ByteWriter(64);
+    const ranges = this.slots.map(([first, last]) => ({ first, last, epoch: index }));
+    if (this.logged) encodeSlots(ranges, ownership);
+    return fileOf(driver.keyspace, { ...HEAD, index, formatLevel: 4, ownership: ownership.copy() });
+  }
+}
+
+/** Two shards, and what moves the slots 5000 to 8191 from the first to the second. */
+function pair() {
+  const one = new Member([[0, 8191]]);
+  const other = new Member([[8192, 16383]]);
+  const move = (): void => {
+    one.slots = [[0, 4999]];
+    other.slots = [
+      [5000, 8191],
+      [8192, 16383],
+    ];
+  };
+  return { one, other, move };
+}
+
+const AFTER = [[[0, 4999]], [[5000, 16383]]];
+
+async function backup(members: readonly Member[]): Promise<Manifest> {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-backup-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const access = folderAt(path);
+  const shards = members.map((_, at) => ({ name: `000${at + 1}`, slots: [], members: [] }));
+  const task: BackupTask = {
+    ...access,
+    task: 'backup',
+    backup: 'monday',
+    source: 'manual',
+    cluster: { name: 'shop', namespace: 'app', clusterId: 'id', shards, tlsDir: '' },
+    engineVersion: '7.2',
+    clusterMode: true,
+    durability: 'sync',
+  };
+  const reports: Report[] = [];
+  const store = await openStore(access);
+  const open = ({ name }: { readonly name: string }) => {
+    const member = members[Number(name) - 1];
+    return [member, member.replica];
+  };
+  await backUp(task, store, (report) => reports.push(report), open);
+  const report = reports.at(-1);
+  if (report?.type !== 'backup') throw new Error(`it ended with ${JSON.stringify(report)}`);
+  const { object: manifest } = report;
+  expect(await lastReport({ ...access, task: 'verify', manifest })).toMatchObject({
+    type: 'verified',
+    records: 164,
+  });
+  for (const { object } of report.manifest.parts) {
+    const { settings } = readSnapshotHead(readFileSync(join(path, object))) ?? HEAD;
+    expect(settings, 'a backup contains no users').toHaveLength(0);
+  }
+  return report.manifest;
+}
+
+test('slots are those of the files, whatever the members own by then', async () => {
+  for (const logged of [true, false]) {
+    const { one, other, move } = pair();
+    Object.assign(one, { logged });
+    Object.assign(other, { logged });
+    one.beforePiece = move;
+    const { parts } = await backup([one, other]);
+    expect(parts.map(({ slots }) => slots)).toEqual([[[0, 8191]], [[8192, 16383]]]);
+    expect([one.cuts, other.cuts]).toEqual([1, 1]);
+  }
+});
+
+test('a slot that moved between two cuts is in the backup once', async () => {
+  // In both snapshots: the first shard is cut anew.
+  const twice = pair();
+  twice.one.afterCut = twice.move;
+  const { parts } = await backup([twice.one, twice.other]);
+  expect(parts.map(({ slots }) => slots)).toEqual(AFTER);
+  expect([twice.one.cuts, twice.other.cuts]).toEqual([2, 1]);
+  // In none: the second one.
+  const missing = pair();
+  missing.other.afterCut = missing.move;
+  const { parts: others } = await backup([missing.other, missing.one]);
+  expect(others.map(({ slots }) => slots)).toEqual(AFTER.toReversed());
+  expect([missing.one.cuts, missing.other.cuts]).toEqual([1, 2]);
+});
+
+test('nothing is cut while slots move', async () => {
+  const { one, other, move } = pair();
+  one.moves = { ...STILL, slotsToGo: 3192 };
+  let looks = 0;
+  one.beforeStatus = () => {
+    if (++looks !== 6) return;
+    move();
+    one.moves = STILL;
+  };
+  expect((await backup([one, other])).parts.map(({ slots }) => slots)).toEqual(AFTER);
+  expect([one.cuts, other.cuts]).toEqual([1, 1]);
+});
+
+test('a file that is gone before it is read, and slots that have moved by then: both are cut anew', async () => {
+  const { one, other, move } = pair();
+  let isGone = false;
+  one.beforePiece = (mostBytes) => {
+    // the first piece of the whole file, not the look at its head
+    if (isGone || mostBytes <= 64 * 1024) return;
+    isGone = true;
+    move();
+    one.replaceFiles();
+  };
+  const { parts } = await backup([one, other]);
+  expect(parts.map(({ slots }) => slots)).toEqual(AFTER);
+  expect(other.cuts).toBe(2);
+});
+
+test('snapshots that never fit together are no backup, and it says why', async () => {
+  const sources = [new Member([[0, 8191]]), new Member([[8193, 16383]])].map(
+    (member, at) => new ShardSource({ name: `000${at + 1}`, slots: [], members: [] }, [member]),
+  );
+  await expect(cutShards(sources, [], { restMs: 0, fitMs: 0 })).rejects.toMatchObject({
+    code: 'SlotsMove',
+    message: expect.stringContaining('slot 8192 is in no part'),
+  });
+});

@@ -1,0 +1,218 @@
+/**
+ * Makes a backup: a snapshot of each shard into the store, then the manifest. All shards are cut first, so that they
+ * are of nearly the same moment and have each slot once; a few are read at a time.
+ */
+import { createHash, randomBytes } from 'node:crypto';
+import { invariant } from '#base/invariant.ts';
+import {
+  GROUP_COUNT,
+  GROUP_SLOTS,
+  type Manifest,
+  type Part,
+  slotsAmiss,
+} from '#backup/catalog/manifest.ts';
+import { manifestName, partName } from '#backup/catalog/names.ts';
+import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
+import { Census } from '#backup/convert/statistics.ts';
+import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
+import { type Store, StoreError } from '#backup/store/store.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
+import { type Cut, cutShards } from './cut-points.ts';
+import { CourierError } from './errors.ts';
+import { clientsOf } from './members.ts';
+import { Progress, type Say } from './progress.ts';
+import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
+import { findManifest, putManifest, sweep } from './stored-backups.ts';
+
+/** Shards that are read at a time. */
+const AT_A_TIME = 3;
+/** A member may be lost with its file, or the store not answer for a while. */
+const ATTEMPTS = 5;
+/** A file may be gone before it is read, and the next one be of other slots: so often shards are cut for that. */
+const ROUNDS = 3;
+
+interface Carried {
+  readonly part: Part;
+  readonly census: Census;
+}
+
+/**
+ * Says the manifest in the end, also when an earlier run of the same task has written it.
+ * @param open gives the clients of a shard's members
+ */
+export async function backUp(
+  task: BackupTask,
+  store: Store,
+  say: Say,
+  open: (shard: ShardAccess) => readonly SourceClient[] = (shard) => clientsOf(task.cluster, shard),
+): Promise<void> {
+  const { cluster, backup } = task;
+  const object = manifestName(cluster.name, cluster.clusterId, backup);
+  const before = await findManifest(store, object);
+  if (before !== null) {
+    say({ type: 'backup', object, manifest: before });
+    return;
+  }
+  const startedAt = new Date().toISOString();
+  const sources = cluster.shards.map((shard) => new ShardSource(shard, open(shard)));
+  try {
+    const carried = await carryShards(sources, store, object, say);
+    const manifest = manifestOf(task, carried, startedAt, store.keyId);
+    await putManifest(store, object, manifest);
+    say({ type: 'backup', object, manifest });
+    // what others left behind is no reason to call this one a failure
+    await sweep(store, object, Date.now()).catch(() => undefined);
+  } finally {
+    for (const source of sources) source.close();
+  }
+}
+
+/** All that have slots. Together they have each slot once. */
+async function carryShards(
+  sources: readonly ShardSource[],
+  store: Store,
+  object: string,
+  say: Say,
+): Promise<readonly Carried[]> {
+  const carried = new Map<Cut, Carried>();
+  let cuts = await cutShards(sources);
+  for (let round = 1; ; round++) {
+    const line = randomBytes(6).toString('hex');
+    // without a word of progress slots stay where they are until the end: so one more round is enough
+    const progress = new Progress(round === 1 ? say : () => undefined);
+    const waiting = cuts.filter((cut) => cut.slots.length > 0 && !carried.has(cut));
+    const carry = async (): Promise<void> => {
+      for (let cut = waiting.shift(); cut !== undefined; cut = waiting.shift()) {
+        const name = partName(object, line, cut.source.name);
+        const result = await carryShard(cut.source, cut.index, store, name, progress);
+        carried.set(cut, result);
+        // a later file may have taken the place of the one that was there
+        cut.slots = result.part.slots;
+      }
+    };
+    await Promise.all(Array.from({ length: AT_A_TIME }, carry));
+    const all = cuts.flatMap((cut) => carried.get(cut) ?? []);
+    const wrong = slotsAmiss(all.map(({ part }) => part));
+    if (wrong === '') return all;
+    if (round === ROUNDS) {
+      const why = 'slots moved while shards were read, and their snapshots were gone';
+      throw new CourierError('SlotsMove', `no backup was made, since ${why}: ${wrong}`);
+    }
+    say({ type: 'progress', doneBytes: 0, totalBytes: 0 });
+    cuts = await cutShards(sources, cuts);
+  }
+}
+
+async function carryShard(
+  source: ShardSource,
+  cut: number,
+  store: Store,
+  object: string,
+  progress: Progress,
+): Promise<Carried> {
+  for (let attempt = 1; ; attempt++) {
+    const file = await source.find(cut);
+    const { memoryBytes } = await source.facts();
+    progress.expect(file.sizeBytes);
+    const reading = new Reading(source, file, progress);
+    try {
+      const { sizeBytes, bytes } = await reading.open();
+      await store.create(object, sizeBytes, bytes);
+      return {
+        census: reading.census,
+        part: {
+          shard: source.name,
+          object,
+          sizeBytes,
+          ...reading.result(),
+          memoryBytes,
+        },
+      };
+    } catch (error) {
+      progress.expect(-file.sizeBytes);
+      progress.done(-reading.readBytes);
+      const passing =
+        error instanceof NodeClientError ||
+        (error instanceof StoreError && error.code === 'Unreachable');
+      if (!passing || attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** A snapshot file on its way into the store: without its settings, and checked as it passes. */
+class Reading {
+  readonly census = new Census();
+  readBytes = 0;
+  readonly #source: ShardSource;
+  readonly #file: SourceFile;
+  readonly #progress: Progress;
+  readonly #reader = new SnapshotReader(null, null, this.census);
+  readonly #hash = createHash('sha256');
+
+  constructor(source: ShardSource, file: SourceFile, progress: Progress) {
+    this.#source = source;
+    this.#file = file;
+    this.#progress = progress;
+  }
+
+  async open(): Promise<SizedFile> {
+    const file = await withoutSettings({ sizeBytes: this.#file.sizeBytes, bytes: this.#read() });
+    return { sizeBytes: file.sizeBytes, bytes: this.#checked(file.bytes) };
+  }
+
+  async *#read(): AsyncIterable<Uint8Array> {
+    for await (const piece of this.#source.read(this.#file)) {
+      yield piece;
+      this.readBytes += piece.length;
+      this.#progress.done(piece.length);
+    }
+  }
+
+  async *#checked(bytes: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    for await (const piece of bytes) {
+      this.#reader.push(piece);
+      this.#hash.update(piece);
+      yield piece;
+    }
+    // before the store calls it whole
+    this.#reader.end();
+  }
+
+  result(): Omit<Part, 'shard' | 'object' | 'sizeBytes' | 'memoryBytes'> {
+    const { records, digest } = this.#reader.end();
+    const { head } = this.#reader;
+    invariant(head !== null, 'a file that is whole has a head');
+    const { index, term, shardTimeMs } = head;
+    const slots = this.#source.slotsIn(head);
+    return { slots, sha256: this.#hash.digest('hex'), index, term, shardTimeMs, records, digest };
+  }
+}
+
+function manifestOf(
+  task: BackupTask,
+  carried: readonly Carried[],
+  startedAt: string,
+  keyId: string,
+): Manifest {
+  const { cluster, backup, source, engineVersion, clusterMode, durability } = task;
+  const { name, namespace, clusterId } = cluster;
+  const groupBytes = Array<number>(GROUP_COUNT).fill(0);
+  for (const { census } of carried) {
+    for (const [slot, bytes] of census.slotBytes.entries()) {
+      groupBytes[Math.floor(slot / GROUP_SLOTS)] += bytes;
+    }
+  }
+  return {
+    version: 1,
+    backup,
+    source,
+    cluster: { name, namespace, clusterId, engineVersion, clusterMode, durability },
+    startedAt,
+    completedAt: new Date().toISOString(),
+    keyId,
+    parts: carried.map(({ part }) => part),
+    groupBytes,
+    furtherKeys: carried.reduce((sum, { census }) => sum + census.furtherKeys, 0),
+  };
+}

@@ -1,0 +1,80 @@
+/** A backup in another place: the same content, whoever was lost on the way, or nothing at all. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Access, CopyTask } from '#backup/catalog/task.ts';
+import { HEAD } from '#node/snapshot/testing/file.ts';
+import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
+
+const COPY = 'shop/id/far-away.json';
+
+let root: string;
+let original: Manifest;
+let task: CopyTask;
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'holdfast-copy-'));
+  const { object, manifest } = makeBackup(join(root, 'here'), 'monday');
+  original = manifest;
+  const from = folderAt(join(root, 'here'));
+  const to = folderAt(join(root, 'there'));
+  task = { ...to, task: 'copy', from, manifest: object, backup: 'far-away' };
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+async function verified(place: Access): Promise<unknown> {
+  const { store, encryptionKeyFile } = place;
+  return await lastReport({ store, encryptionKeyFile, task: 'verify', manifest: COPY });
+}
+
+test('a copy is a backup of the same cluster at the same moment, and needs the first no more', async () => {
+  const report = await lastReport(task);
+  expect(report).toMatchObject({
+    type: 'backup',
+    object: COPY,
+    manifest: { backup: 'far-away', cluster: original.cluster, completedAt: original.completedAt },
+  });
+  rmSync(join(root, 'here'), { recursive: true });
+  expect(await verified(task)).toMatchObject({ type: 'verified', records: 6 });
+  // whoever comes behind one that was lost says the same
+  expect(await lastReport(task)).toEqual(report);
+});
+
+test('a copy may be encrypted with a key of its own', async () => {
+  const encryptionKeyFile = join(root, 'keys');
+  writeFileSync(encryptionKeyFile, `far ${'5a'.repeat(32)}\n`);
+  const sealed = { ...task, encryptionKeyFile };
+  expect(await lastReport(sealed)).toMatchObject({ type: 'backup', manifest: { keyId: 'far' } });
+  expect(await verified(sealed)).toMatchObject({ type: 'verified', records: 6 });
+  expect(await verified(task)).toMatchObject({ type: 'failed' });
+});
+
+test('a part that is damaged is not passed on', async () => {
+  const { object } = original.parts[1];
+  const path = join(root, 'here', object);
+  const bytes = readFileSync(path);
+  bytes[bytes.length >> 1] ^= 1;
+  writeFileSync(path, bytes);
+  expect(await lastReport(task)).toMatchObject({
+    type: 'failed',
+    code: 'Damaged',
+    message: expect.stringContaining(`${object} in`),
+  });
+  const left = readdirSync(join(root, 'there'), { recursive: true }).map(String);
+  expect(left.filter((name) => /\.json$|0002\.snapshot$/.test(name))).toEqual([]);
+});
+
+test('a backup that contains settings is still intact, and its copy and export contain none', async () => {
+  const hasSettings = (place: string, object: string): boolean =>
+    readFileSync(join(root, place, object)).includes(Buffer.from(HEAD.settings));
+  const old = { ...task.from, manifest: task.manifest };
+  expect(hasSettings('here', original.parts[0].object)).toBe(true);
+  expect(await lastReport({ ...old, task: 'verify' })).toMatchObject({ type: 'verified' });
+  await lastReport({ ...old, task: 'export', version: 11 });
+  expect(hasSettings('here', 'shop/id/monday.rdb')).toBe(false);
+  const report = await lastReport(task);
+  const parts = report?.type === 'backup' ? report.manifest.parts : [];
+  expect(parts.map(({ object }) => hasSettings('there', object))).toEqual([false, false]);
+});

@@ -1,0 +1,70 @@
+/** Copies a backup to another place, each part compared with its checksum on the way. */
+import { createHash, randomBytes } from 'node:crypto';
+import { type Part, totalsOf } from '#backup/catalog/manifest.ts';
+import { copyName, partName } from '#backup/catalog/names.ts';
+import type { CopyTask } from '#backup/catalog/task.ts';
+import { withoutSettings } from '#backup/convert/without-settings.ts';
+import type { Store } from '#backup/store/store.ts';
+import { SnapshotCorruptError } from '#node/snapshot/format.ts';
+import { Progress, type Say } from './progress.ts';
+import {
+  checked,
+  damaged,
+  findManifest,
+  putManifest,
+  readManifest,
+  sweep,
+} from './stored-backups.ts';
+
+/** Says the manifest of the copy in the end, also when an earlier run of the same task has written it. */
+export async function copyBackup(
+  task: CopyTask,
+  source: Store,
+  store: Store,
+  say: Say,
+): Promise<void> {
+  const object = copyName(task.manifest, task.backup);
+  const before = await findManifest(store, object);
+  if (before !== null) {
+    say({ type: 'backup', object, manifest: before });
+    return;
+  }
+  const original = await readManifest(source, task.manifest);
+  const progress = new Progress(say);
+  progress.expect(totalsOf(original.parts).sizeBytes);
+  const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
+  const line = randomBytes(6).toString('hex');
+  const parts: Part[] = [];
+  for (const part of original.parts) {
+    const name = partName(object, line, part.shard);
+    try {
+      parts.push(await copyPart(part, checked(source, part, after), store, name));
+    } catch (error) {
+      throw error instanceof SnapshotCorruptError ? damaged(source, part, error.message) : error;
+    }
+  }
+  const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
+  await putManifest(store, object, manifest);
+  say({ type: 'backup', object, manifest });
+  // what others left behind is no reason to call this one a failure
+  await sweep(store, object, Date.now()).catch(() => undefined);
+}
+
+/** Parts that older versions wrote contain the settings, with password hashes. The copy does not. */
+async function copyPart(
+  part: Part,
+  bytes: AsyncIterable<Uint8Array>,
+  store: Store,
+  object: string,
+): Promise<Part> {
+  const file = await withoutSettings({ sizeBytes: part.sizeBytes, bytes });
+  const hash = createHash('sha256');
+  async function* hashed(): AsyncIterable<Uint8Array> {
+    for await (const piece of file.bytes) {
+      hash.update(piece);
+      yield piece;
+    }
+  }
+  await store.create(object, file.sizeBytes, hashed());
+  return { ...part, object, sizeBytes: file.sizeBytes, sha256: hash.digest('hex') };
+}

@@ -1,0 +1,17 @@
+/** Clients of members, by the certificate that a courier has for them. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
+import { NodeClient } from '#admin-client/client.ts';
+
+/** Of all members of a shard, in their order. */
+export function clientsOf(
+  { clusterId, tlsDir }: Pick<ClusterAccess, 'clusterId' | 'tlsDir'>,
+  { members }: ShardAccess,
+): NodeClient[] {
+  const read = (name: string): string => readFileSync(join(tlsDir, name), 'utf8');
+  const tls = { cert: read('tls.crt'), key: read('tls.key'), ca: read('ca.crt') };
+  return members.map(({ host, adminPort }) => {
+    return new NodeClient({ host, port: adminPort, clusterId, tls });
+  });
+}

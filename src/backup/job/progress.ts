@@ -1,0 +1,30 @@
+/** Says how far a task is, at most once a second. */
+import type { Report } from '#backup/catalog/task.ts';
+
+const PAUSE_MS = 1000;
+
+export type Say = (report: Report) => void;
+
+export class Progress {
+  readonly #say: Say;
+  #doneBytes = 0;
+  #totalBytes = 0;
+  #saidMs = -Infinity;
+
+  constructor(say: Say) {
+    this.#say = say;
+  }
+
+  /** So many bytes more are to be carried. Less than 0 takes back what must be done again. */
+  expect(bytes: number): void {
+    this.#totalBytes += bytes;
+  }
+
+  done(bytes: number): void {
+    this.#doneBytes += bytes;
+    const nowMs = performance.now();
+    if (nowMs - this.#saidMs < PAUSE_MS) return;
+    this.#saidMs = nowMs;
+    this.#say({ type: 'progress', doneBytes: this.#doneBytes, totalBytes: this.#totalBytes });
+  }
+}

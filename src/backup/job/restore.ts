@@ -1,0 +1,78 @@
+/** Brings the content of a backup to the first voters of new shards, before they are formed. */
+import type { RestoreTask } from '#backup/catalog/task.ts';
+import { Reshape } from '#backup/convert/reshard.ts';
+import type { Store } from '#backup/store/store.ts';
+import { loadableBytes } from '#node/config/budget.ts';
+import { type Content, openContent } from './restore-source.ts';
+import { CourierError } from './errors.ts';
+import { clientsOf } from './members.ts';
+import { Progress, type Say } from './progress.ts';
+import { SeedDelivery } from './snapshot-delivery.ts';
+
+export async function restore(task: RestoreTask, store: Store, say: Say): Promise<void> {
+  const { cluster, maxmemoryBytes } = task;
+  const content = await openContent(store, task);
+  refuseUnfit(task, content);
+  const deliveries = cluster.shards.map((shard) => {
+    return new SeedDelivery(shard, clientsOf(cluster, shard));
+  });
+  try {
+    await Promise.all(deliveries.map((delivery) => delivery.check()));
+    const shards = deliveries.map((delivery) => ({
+      clusterId: cluster.clusterId,
+      name: delivery.shard.name,
+      slots: delivery.shard.slots,
+      voters: delivery.shard.members.map(({ memberId }) => memberId),
+      emit: (bytes: Uint8Array) => delivery.add(bytes),
+    }));
+    const reshape = new Reshape(shards, content.heads);
+    const progress = new Progress(say);
+    const sendAll = async (all: boolean): Promise<void> => {
+      for (const { shard, totalBytes } of deliveries) {
+        checkFit(shard.name, totalBytes, maxmemoryBytes);
+      }
+      await Promise.all(deliveries.map((delivery) => delivery.send(all)));
+    };
+    progress.expect(content.totalBytes);
+    await content.pour(reshape, async (bytes) => {
+      await sendAll(false);
+      progress.done(bytes);
+    });
+    const results = reshape.finish();
+    await sendAll(true);
+    await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
+    const seeds = results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
+    say({ type: 'restored', seeds, leftOut: content.leftOut });
+  } finally {
+    for (const delivery of deliveries) delivery.close();
+  }
+}
+
+/** Before anything is moved, with the numbers. */
+function refuseUnfit(
+  { cluster, clusterMode, maxmemoryBytes }: RestoreTask,
+  content: Content,
+): void {
+  const { furtherKeys } = content;
+  if (clusterMode && furtherKeys > 0) {
+    const what = `${furtherKeys} keys are in databases 1 to 15, which only a cluster with clusterMode: false has`;
+    throw new CourierError('DoesNotFit', what);
+  }
+  for (const { name, slots } of cluster.shards) {
+    checkFit(name, content.memoryFor(slots), maxmemoryBytes);
+  }
+}
+
+/** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
+function checkFit(shard: string, bytes: number, maxmemoryBytes: number): void {
+  if (bytes <= maxmemoryBytes || bytes <= loadableBytes(maxmemoryBytes)) return;
+  const what =
+    `shard ${shard} would take ${mebibytes(bytes)} of memory or more, and its members have ` +
+    `${mebibytes(maxmemoryBytes)} for keys: more shards or more memory are needed`;
+  throw new CourierError('DoesNotFit', what);
+}
+
+/** To the unit, since what is there and what is needed may be close. */
+function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}

@@ -1,0 +1,72 @@
+/** Does what a task says, and says what has become of it: each report once, the last one when it is over. */
+import { totalsOf } from '#backup/catalog/manifest.ts';
+import type { Report, Task } from '#backup/catalog/task.ts';
+import { openStore } from '#backup/store/open.ts';
+import type { Store } from '#backup/store/store.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { backUp } from './backup.ts';
+import { copyBackup } from './copy.ts';
+import { exportRdb } from './export.ts';
+import { Progress, type Say } from './progress.ts';
+import { restore } from './restore.ts';
+import { listBackups, readManifest, readPart, removeBackup } from './stored-backups.ts';
+
+/** Never rejects: what goes wrong is a report, too. False when it could not be done. */
+export async function run(task: Task, say: Say): Promise<boolean> {
+  let store: Store | null = null;
+  try {
+    store = await openStore(task);
+    await carryOut(task, store, say);
+    return true;
+  } catch (error) {
+    say(failure(error));
+    return false;
+  } finally {
+    store?.close();
+  }
+}
+
+function failure(error: unknown): Report {
+  if (!(error instanceof Error)) return { type: 'failed', code: 'Failed', message: String(error) };
+  const { message } = error;
+  return { type: 'failed', code: 'code' in error ? String(error.code) : 'Failed', message };
+}
+
+async function carryOut(task: Task, store: Store, say: Say): Promise<void> {
+  switch (task.task) {
+    case 'backup':
+      return await backUp(task, store, say);
+    case 'copy': {
+      const source = await openStore(task.from);
+      try {
+        return await copyBackup(task, source, store, say);
+      } finally {
+        source.close();
+      }
+    }
+    case 'restore':
+      return await restore(task, store, say);
+    case 'verify':
+      return await verify(store, task.manifest, say);
+    case 'remove':
+      await removeBackup(store, task.manifest);
+      return say({ type: 'removed' });
+    case 'export':
+      return await exportRdb(task, store, say);
+    case 'list':
+      return say({ type: 'list', ...(await listBackups(store)) });
+    default:
+      throw new Error(`${(task satisfies never as { task: string }).task} is no task`);
+  }
+}
+
+/** Reads all of it, as a restore does. */
+async function verify(store: Store, object: string, say: Say): Promise<void> {
+  const { parts } = await readManifest(store, object);
+  const progress = new Progress(say);
+  const totals = totalsOf(parts);
+  progress.expect(totals.sizeBytes);
+  const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
+  for (const part of parts) await readPart(store, part, new SnapshotReader(null), after);
+  say({ type: 'verified', ...totals });
+}

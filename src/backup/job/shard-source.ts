@@ -1,0 +1,268 @@
+/**
+ * A shard as somebody who wants its content sees it: has a snapshot made, finds a member that holds it, and reads it.
+ * Members may come and go meanwhile. The primary is asked for bytes only when nobody else has them.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ByteReader } from '#base/bytes.ts';
+import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { ShardAccess } from '#backup/catalog/task.ts';
+import { decodeSlots } from '#node/cluster/descriptor.ts';
+import type { SnapshotHead } from '#node/snapshot/format.ts';
+import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
+import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
+import type { MemberStatus } from '#admin-client/wire.ts';
+import { CourierError } from './errors.ts';
+
+/** A shard that nobody answers for, or that makes no snapshot, for so long is given up. */
+const PATIENCE_MS = 300_000;
+const LOOK_AGAIN_MS = 250;
+/** How long others may take to have what the primary has. */
+const PRIMARY_LAST_MS = 10_000;
+/** A member that does not answer for so long has left its file behind. */
+const BREAK_MS = 30_000;
+/** What is read of a file at a time to find out what it is of. */
+const HEAD_BYTES = 64 * 1024;
+
+/** What is asked of a member. */
+export type SourceClient = Pick<
+  NodeClient,
+  'status' | 'checkpoint' | 'snapshots' | 'snapshotPiece' | 'close'
+>;
+
+export interface SourceFile {
+  readonly client: SourceClient;
+  readonly index: number;
+  readonly term: number;
+  readonly sizeBytes: number;
+}
+
+export interface ShardFacts {
+  /** Those that it owns now. */
+  readonly slots: readonly SlotRange[];
+  /** Some leave it, or come to it, or are to leave. */
+  readonly isMoving: boolean;
+  /** What the content takes in memory. */
+  readonly memoryBytes: number;
+}
+
+interface Seen {
+  readonly client: SourceClient;
+  readonly status: MemberStatus;
+}
+
+function primaryOf(seen: readonly Seen[]): Seen | undefined {
+  return seen
+    .filter(({ status }) => status.role === 'primary')
+    .toSorted((one, other) => other.status.term - one.status.term)
+    .at(0);
+}
+
+export class ShardSource {
+  readonly name: string;
+  readonly #clients: readonly SourceClient[];
+  /** The slots that it was formed with: it has them until its log says otherwise. */
+  #given: readonly SlotRange[];
+  /** In which term a primary was asked for a snapshot; who follows him knows nothing of it. */
+  #askedTerm = 0;
+
+  constructor({ name, slots }: ShardAccess, clients: readonly SourceClient[]) {
+    this.name = name;
+    this.#given = slots;
+    this.#clients = clients;
+  }
+
+  /** By the members that answer. */
+  async facts(): Promise<ShardFacts> {
+    const seen = await this.#look();
+    const statuses = seen.map(({ status }) => status);
+    const newest = statuses.toSorted((one, other) => other.term - one.term).at(0);
+    const best = primaryOf(seen)?.status ?? newest;
+    const moves = best?.moves ?? null;
+    return {
+      slots: joined((best?.slots ?? []).map(rangeOf)),
+      isMoving:
+        moves !== null && (moves.moving !== null || moves.importing > 0 || moves.slotsToGo > 0),
+      memoryBytes: Math.max(0, ...statuses.map(({ memoryBytes }) => memoryBytes)),
+    };
+  }
+
+  /** The slots of a file with that head. What the members say may be of another moment. */
+  slotsIn({ ownership }: Pick<SnapshotHead, 'ownership'>): readonly SlotRange[] {
+    if (ownership.length === 0) return joined(this.#given);
+    const ranges = decodeSlots(new ByteReader(ownership));
+    return joined(ranges.map(({ first, last }) => [first, last]));
+  }
+
+  /** The slots of a file that covers `index`, as soon as there is one. */
+  async slotsAt(index: number): Promise<readonly SlotRange[]> {
+    return await this.#patiently(async () => {
+      const file = await this.find(index, true);
+      try {
+        return this.slotsIn(await this.#headOf(file));
+      } catch (error) {
+        if (error instanceof NodeClientError) return null;
+        throw error;
+      }
+    });
+  }
+
+  /** Has the shard make a snapshot; one that covers the index has all that was acknowledged before the call. */
+  async cut(): Promise<number> {
+    return await this.#patiently(async () => {
+      const primary = primaryOf(await this.#look());
+      return primary === undefined ? null : await this.#ask(primary);
+    });
+  }
+
+  /**
+   * A file that covers `index`, as soon as there is one.
+   * @param little is read of it: the primary may be asked as well as others
+   */
+  async find(index: number, little = false): Promise<SourceFile> {
+    let firstMs = Infinity;
+    return await this.#patiently(async () => {
+      const seen = await this.#look();
+      const primary = primaryOf(seen);
+      if (primary !== undefined && primary.status.term !== this.#askedTerm)
+        await this.#ask(primary);
+      const holders = await this.#holders(seen, index);
+      const nowMs = performance.now();
+      if (holders.length > 0) firstMs = Math.min(firstMs, nowMs);
+      const [best] = holders;
+      const waits = !little && best?.rank === 2 && nowMs - firstMs < PRIMARY_LAST_MS;
+      return best === undefined || waits ? null : best.file;
+    });
+  }
+
+  /**
+   * The bytes of a file, the next piece on its way while one is used. Rejects with a NodeClientError when the member is
+   * gone, or the file.
+   */
+  async *read({ client, index, sizeBytes }: SourceFile): AsyncIterable<Uint8Array> {
+    let next = this.#piece(client, index, 0);
+    for (let offset = 0; offset < sizeBytes; ) {
+      const bytes = await next;
+      offset += bytes.length;
+      if (offset < sizeBytes) {
+        next = this.#piece(client, index, offset);
+        // it may be refused before anybody waits for it
+        next.catch(() => undefined);
+      }
+      yield bytes;
+    }
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+  }
+
+  async #headOf({ client, index }: SourceFile): Promise<SnapshotHead> {
+    const reader = new SnapshotReader(null);
+    for (let offset = 0; reader.head === null; ) {
+      const bytes = await this.#piece(client, index, offset, HEAD_BYTES);
+      reader.push(bytes);
+      offset += bytes.length;
+    }
+    return reader.head;
+  }
+
+  async #piece(
+    client: SourceClient,
+    index: number,
+    offset: number,
+    mostBytes = MAX_PIECE_BYTES,
+  ): Promise<Uint8Array> {
+    const deadlineMs = performance.now() + BREAK_MS;
+    for (;;) {
+      try {
+        const bytes = await client.snapshotPiece(index, offset, mostBytes);
+        if (bytes.length > 0) return bytes;
+        throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
+      } catch (error) {
+        if (!isUnreachable(error) || performance.now() > deadlineMs) throw error;
+        await sleep(LOOK_AGAIN_MS);
+      }
+    }
+  }
+
+  /** Null when it leads no more, or is gone: another one will. */
+  async #ask({ client, status }: Seen): Promise<number | null> {
+    try {
+      const { index } = await client.checkpoint();
+      this.#askedTerm = status.term;
+      return index;
+    } catch (error) {
+      if (!(error instanceof NodeClientError)) throw error;
+      if (error.status !== 404) return null;
+      const what = `${status.member} is of version ${status.version}, which makes no backups`;
+      throw new CourierError('WrongMember', what);
+    }
+  }
+
+  /** Who has a file that covers `index`, the best to read from first: rank 0 serves nobody, 2 serves writes. */
+  async #holders(
+    seen: readonly Seen[],
+    index: number,
+  ): Promise<{ rank: number; file: SourceFile }[]> {
+    const found: { rank: number; file: SourceFile }[] = [];
+    for (const { client, status } of seen) {
+      try {
+        const file = (await client.snapshots()).find((candidate) => candidate.index >= index);
+        if (file === undefined) continue;
+        const rank = { log: 0, replica: 1, primary: 2, unformed: 2 }[status.role];
+        found.push({ rank, file: { ...file, client } });
+      } catch (error) {
+        if (!(error instanceof NodeClientError)) throw error;
+      }
+    }
+    return found.sort((one, other) => one.rank - other.rank);
+  }
+
+  async #look(): Promise<Seen[]> {
+    const seen = await Promise.all(
+      this.#clients.map(async (client) => {
+        try {
+          return [{ client, status: await client.status() }];
+        } catch (error) {
+          if (error instanceof NodeClientError) return [];
+          throw error;
+        }
+      }),
+    );
+    const found = seen.flat();
+    const record = found.find(({ status }) => status.record)?.status.record;
+    if (record) this.#given = record.slots;
+    return found;
+  }
+
+  async #patiently<T>(attempt: () => Promise<T | null>): Promise<T> {
+    const deadlineMs = performance.now() + PATIENCE_MS;
+    for (;;) {
+      const result = await attempt();
+      if (result !== null) return result;
+      if (performance.now() > deadlineMs) {
+        const what = `shard ${this.name} made no snapshot within ${PATIENCE_MS / 1000} s; is it healthy?`;
+        throw new CourierError('NoSnapshot', what);
+      }
+      await sleep(LOOK_AGAIN_MS);
+    }
+  }
+}
+
+/** The same slots in as few ranges as there can be, so that equal ones look equal. */
+function joined(ranges: readonly SlotRange[]): readonly SlotRange[] {
+  const slots: SlotRange[] = [];
+  for (const [first, last] of ranges) {
+    const before = slots.at(-1);
+    if (before?.[1] === first - 1) slots[slots.length - 1] = [before[0], last];
+    else slots.push([first, last]);
+  }
+  return slots;
+}
+
+/** `0-5460`, or `7`. */
+function rangeOf(text: string): SlotRange {
+  const [first, last = first] = text.split('-').map(Number);
+  return [first, last];
+}

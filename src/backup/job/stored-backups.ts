@@ -1,0 +1,171 @@
+/** What lies in a store: manifests, and what they name. */
+import { createHash } from 'node:crypto';
+import {
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  type Part,
+} from '#backup/catalog/manifest.ts';
+import {
+  clusterFolder,
+  folderOf,
+  isManifestName,
+  isPartName,
+  rdbNameOf,
+} from '#backup/catalog/names.ts';
+import type { ListedBackup } from '#backup/catalog/task.ts';
+import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
+import { SnapshotCorruptError } from '#node/snapshot/format.ts';
+import type { SnapshotReader } from '#node/snapshot/reader.ts';
+import { CourierError } from './errors.ts';
+
+/** More than a manifest of 500 shards. */
+const MOST_MANIFEST_BYTES = 4 << 20;
+/** What may be wrong with one object while others are well. */
+const OF_ONE_OBJECT: ReadonlySet<StoreErrorCode> = new Set([
+  'Damaged',
+  'Denied',
+  'Failed',
+  'Missing',
+]);
+
+/** Rejects with the store's error, and with `Damaged` when it is no manifest. */
+export async function readManifest(store: Store, object: string): Promise<Manifest> {
+  const decoder = new TextDecoder();
+  let text = '';
+  for await (const piece of store.read(object)) {
+    text += decoder.decode(piece, { stream: true });
+    if (text.length > MOST_MANIFEST_BYTES) break;
+  }
+  const manifest = decodeManifest(text);
+  if (typeof manifest !== 'string') return manifest;
+  throw new CourierError('Damaged', `${object} in ${store.place} is no backup: ${manifest}`);
+}
+
+/** Null when there is none of that name. */
+export async function findManifest(store: Store, object: string): Promise<Manifest | null> {
+  try {
+    return await readManifest(store, object);
+  } catch (error) {
+    if (error instanceof StoreError && error.code === 'Missing') return null;
+    throw error;
+  }
+}
+
+/** What it names is there; from now on it is a backup. */
+export async function putManifest(store: Store, object: string, manifest: Manifest): Promise<void> {
+  const bytes = new TextEncoder().encode(encodeManifest(manifest));
+  // oxlint-disable-next-line require-await -- a store takes what comes in pieces
+  async function* whole(): AsyncIterable<Uint8Array> {
+    yield bytes;
+  }
+  await store.create(object, bytes.length, whole());
+}
+
+/** The bytes of an object; `after` each piece was used, the next one is asked for. */
+export async function* paced(
+  store: Store,
+  object: string,
+  after: (bytes: number) => Promise<void>,
+): AsyncIterable<Uint8Array> {
+  for await (const piece of store.read(object)) {
+    yield piece;
+    await after(piece.length);
+  }
+}
+
+/** The bytes of a part, which end with `Damaged` when they are not those that the manifest tells of. */
+export async function* checked(
+  store: Store,
+  part: Part,
+  after: (bytes: number) => Promise<void>,
+): AsyncIterable<Uint8Array> {
+  const hash = createHash('sha256');
+  for await (const piece of paced(store, part.object, after)) {
+    hash.update(piece);
+    yield piece;
+  }
+  if (hash.digest('hex') !== part.sha256) throw damaged(store, part, 'its checksum differs');
+}
+
+export function damaged(store: Store, { object }: Part, why: string): CourierError {
+  return new CourierError('Damaged', `${object} in ${store.place} is damaged: ${why}`);
+}
+
+/** Reads a part with `reader`, and compares it with what the manifest says. Rejects with `Damaged`. */
+export async function readPart(
+  store: Store,
+  part: Part,
+  reader: SnapshotReader,
+  after: (bytes: number) => Promise<void>,
+): Promise<void> {
+  try {
+    for await (const piece of checked(store, part, after)) reader.push(piece);
+    const { digest, records } = reader.end();
+    if (digest === part.digest && records === part.records) return;
+  } catch (error) {
+    throw error instanceof SnapshotCorruptError ? damaged(store, part, error.message) : error;
+  }
+  throw damaged(store, part, 'it has another content');
+}
+
+/** All backups, by name, and why others cannot be read: of a newer version, damaged, encrypted with another key. */
+export async function listBackups(
+  store: Store,
+): Promise<{ readonly backups: ListedBackup[]; readonly unreadable: string[] }> {
+  const backups: ListedBackup[] = [];
+  const unreadable: string[] = [];
+  for await (const { name } of store.list('')) {
+    if (!isManifestName(name)) continue;
+    const manifest = await readManifest(store, name).catch(whyUnreadable);
+    if (typeof manifest === 'string') unreadable.push(manifest);
+    else backups.push({ object: name, manifest });
+  }
+  return { backups, unreadable };
+}
+
+/** In words; throws what is no matter of this one manifest. */
+function whyUnreadable(error: unknown): string {
+  const own = error instanceof StoreError && OF_ONE_OBJECT.has(error.code);
+  if (own || error instanceof CourierError) return error.message;
+  throw error;
+}
+
+/**
+ * Deletes a backup's manifest, export and parts, and nothing else. The manifest goes first, so that an interrupted
+ * removal leaves no incomplete backup.
+ */
+export async function removeBackup(store: Store, object: string): Promise<void> {
+  if (!isManifestName(object)) {
+    throw new StoreError('Failed', `cannot remove ${object}: it is not the name of a backup`);
+  }
+  await store.remove([object]);
+  const names = [rdbNameOf(object)];
+  // Listed from the cluster's folder, so that a symbolic link in place of the backup's folder is not followed.
+  for await (const { name } of store.list(folderOf(object).slice(0, -1))) {
+    if (name.startsWith(folderOf(object)) && isPartName(name)) names.push(name);
+  }
+  await store.remove(names);
+}
+
+/** Longer than any courier runs. */
+const ABANDONED_MS = 2 * 86_400_000;
+
+/** Deletes the old parts that no manifest names, in the cluster folder that holds the manifest `object`. */
+export async function sweep(store: Store, object: string, nowMs: number): Promise<void> {
+  if (!isManifestName(object)) return;
+  const named = new Set<string>();
+  const spared: string[] = [];
+  const old: string[] = [];
+  for await (const { name, modifiedMs } of store.list(clusterFolder(object))) {
+    if (isManifestName(name)) {
+      const manifest = await readManifest(store, name).catch(whyUnreadable);
+      if (typeof manifest === 'string') spared.push(folderOf(name));
+      else for (const part of manifest.parts) named.add(part.object);
+    } else if (isPartName(name) && modifiedMs < nowMs - ABANDONED_MS) {
+      old.push(name);
+    }
+  }
+  const isSpared = (name: string): boolean => spared.some((folder) => name.startsWith(folder));
+  await store.remove(old.filter((name) => !named.has(name) && !isSpared(name)));
+}

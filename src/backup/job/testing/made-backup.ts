@@ -1,0 +1,88 @@
+/** Backups without a cluster, in a folder, and couriers that run in the process of a test. */
+import { createHash } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import {
+  encodeManifest,
+  GROUP_COUNT,
+  type Manifest,
+  type SlotRange,
+} from '#backup/catalog/manifest.ts';
+import { manifestName, partName } from '#backup/catalog/names.ts';
+import type { Access, Report, Task } from '#backup/catalog/task.ts';
+import { run } from '#backup/job/run-task.ts';
+import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+
+const SLOTS: readonly (readonly SlotRange[])[] = [[[0, 8191]], [[8192, 16383]]];
+/** A hash tag in each of these. */
+const TAGS = ['b', 'a'];
+
+export function folderAt(path: string): Access {
+  return { store: { kind: 'folder', path }, encryptionKeyFile: '' };
+}
+
+/** A backup of two shards, each with so many keys; the object name of its manifest, and what is in it. */
+export function makeBackup(
+  folder: string,
+  backup: string,
+  keys = 3,
+): { readonly object: string; readonly manifest: Manifest } {
+  const object = manifestName('shop', 'id', backup);
+  const parts = SLOTS.map((slots, at) => {
+    const driver = new Driver('primary');
+    for (let i = 0; i < keys; i++) driver.set(`{${TAGS[at]}}${i}`, `value ${i}`);
+    const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES });
+    const { records, digest } = load(bytes);
+    const name = partName(object, '0123456789ab', `000${at + 1}`);
+    write(folder, name, bytes);
+    return {
+      shard: `000${at + 1}`,
+      slots,
+      object: name,
+      sizeBytes: bytes.length,
+      sha256: createHash('sha256').update(bytes).digest('hex'),
+      index: HEAD.index,
+      term: HEAD.term,
+      shardTimeMs: HEAD.shardTimeMs,
+      records,
+      digest,
+      memoryBytes: 1000,
+    };
+  });
+  const manifest: Manifest = {
+    version: 1,
+    backup,
+    source: 'manual',
+    cluster: {
+      name: 'shop',
+      namespace: 'app',
+      clusterId: 'id',
+      engineVersion: '7.2',
+      clusterMode: true,
+      durability: 'sync',
+    },
+    startedAt: '2026-01-01T03:00:00.000Z',
+    completedAt: '2026-01-01T03:01:00.000Z',
+    keyId: '',
+    parts,
+    groupBytes: Array<number>(GROUP_COUNT).fill(1),
+    furtherKeys: 0,
+  };
+  write(folder, object, Buffer.from(encodeManifest(manifest)));
+  return { object, manifest };
+}
+
+function write(folder: string, name: string, bytes: Uint8Array): void {
+  const path = join(folder, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, bytes);
+}
+
+/** Its last report. */
+export async function lastReport(task: Task): Promise<Report | undefined> {
+  const reports: Report[] = [];
+  await run(task, (report) => reports.push(report));
+  return reports.at(-1);
+}

@@ -1,0 +1,167 @@
+/**
+ * Encryption before anything leaves this process: a store around a store. Names, sizes and times stay readable, and
+ * whatever was changed, cut or put elsewhere is refused. What was written without a key is refused too, since
+ * anybody who may write there could have put it in place of what was encrypted.
+ */
+import type { Keys } from './keys.ts';
+import { cut } from './chunks.ts';
+import {
+  FRAME_BYTES,
+  frameAt,
+  framesOf,
+  HEADER_BYTES,
+  isKnownVersion,
+  ObjectCipher,
+  plainSizeOf,
+  readHeader,
+  SEALED_FRAME_BYTES,
+  sealedSizeOf,
+} from './encrypted-format.ts';
+import { type Store, StoreError, type StoredObject } from './store.ts';
+
+export class SealedStore implements Store {
+  readonly place: string;
+  readonly keyId: string;
+  readonly #inner: Store;
+  readonly #keys: Keys;
+
+  constructor(inner: Store, keys: Keys) {
+    this.#inner = inner;
+    this.#keys = keys;
+    this.place = inner.place;
+    this.keyId = keys.currentId;
+  }
+
+  async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const key = this.#keys.byId.get(this.keyId);
+    if (key === undefined) throw new StoreError('Failed', `no key ${this.keyId}`);
+    const cipher = ObjectCipher.create(name, this.keyId, key);
+    await this.#inner.create(name, sealedSizeOf(sizeBytes), seal(cipher, sizeBytes, content));
+  }
+
+  async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
+    const whole = this.#inner.read(name)[Symbol.asyncIterator]();
+    let content: AsyncIterable<Uint8Array> = { [Symbol.asyncIterator]: () => whole };
+    let { number, firstByte } = frameAt(from);
+    try {
+      const begin = await takeHeader(whole);
+      const cipher = this.#cipherOf(name, begin.subarray(0, HEADER_BYTES));
+      let rest = begin.subarray(HEADER_BYTES);
+      if (number > 0) {
+        await whole.return?.();
+        content = this.#inner.read(name, HEADER_BYTES + number * SEALED_FRAME_BYTES);
+        rest = rest.subarray(0, 0);
+      }
+      for await (const [frame, isLast] of split(rest, content)) {
+        const plain = cipher.open(frame, number, isLast);
+        if (plain === null) throw this.#damaged(name, firstByte);
+        if (firstByte + plain.length > from) yield plain.subarray(Math.max(0, from - firstByte));
+        firstByte += plain.length;
+        number += 1;
+      }
+    } finally {
+      await whole.return?.();
+    }
+  }
+
+  async *list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject> {
+    for await (const object of this.#inner.list(prefix, onSkipped)) {
+      yield { ...object, sizeBytes: plainSizeOf(object.sizeBytes) };
+    }
+  }
+
+  async remove(names: readonly string[]): Promise<void> {
+    await this.#inner.remove(names);
+  }
+
+  close(): void {
+    this.#inner.close();
+  }
+
+  #cipherOf(name: string, header: Buffer): ObjectCipher {
+    const what = `cannot read ${name} in ${this.place}`;
+    const said = readHeader(header);
+    if (said === null) {
+      const why =
+        'it is not encrypted, or damaged. Name no key file to read what was written without one';
+      throw new StoreError('Denied', `${what}: ${why}`);
+    }
+    if (!isKnownVersion(said.version)) {
+      throw new StoreError('Failed', `${what}: a newer version of Holdfast has encrypted it`);
+    }
+    const { file, byId } = this.#keys;
+    const key = byId.get(said.keyId);
+    if (key === undefined) {
+      throw new StoreError('Denied', `${what}: its key ${said.keyId} is not in ${file}`);
+    }
+    const cipher = ObjectCipher.of(name, header, key);
+    if (cipher === null) {
+      const why = `the key ${said.keyId} in ${file} is another one, or the object had another name`;
+      throw new StoreError('Damaged', `${what}: ${why}`);
+    }
+    return cipher;
+  }
+
+  #damaged(name: string, at: number): StoreError {
+    const text = `${name} in ${this.place} is not what was written, from byte ${at} on`;
+    return new StoreError('Damaged', text);
+  }
+}
+
+async function* seal(
+  cipher: ObjectCipher,
+  sizeBytes: number,
+  content: AsyncIterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
+  yield cipher.header;
+  const buffer = Promise.resolve(Buffer.allocUnsafeSlow(Math.min(FRAME_BYTES, sizeBytes)));
+  const last = framesOf(sizeBytes) - 1;
+  let number = 0;
+  for await (const plain of cut(content, sizeBytes, FRAME_BYTES, () => buffer)) {
+    yield* cipher.seal(plain, number, number === last);
+    number += 1;
+  }
+  if (number === 0) yield* cipher.seal(new Uint8Array(0), 0, true);
+}
+
+/** At least the header, or all that there is. */
+async function takeHeader(content: AsyncIterator<Uint8Array>): Promise<Buffer> {
+  let taken = Buffer.alloc(0);
+  while (taken.length < HEADER_BYTES) {
+    const next = await content.next();
+    if (next.done === true) break;
+    taken = Buffer.concat([taken, next.value]);
+  }
+  return taken;
+}
+
+/** Frame after frame, and whether it is the last one. */
+async function* split(
+  first: Uint8Array,
+  content: AsyncIterable<Uint8Array>,
+): AsyncIterable<readonly [Uint8Array, boolean]> {
+  const frame = Buffer.allocUnsafeSlow(SEALED_FRAME_BYTES);
+  let filled = 0;
+  const chunks = async function* (): AsyncIterable<Uint8Array> {
+    yield first;
+    yield* content;
+  };
+  for await (const chunk of chunks()) {
+    for (let at = 0; at < chunk.length; ) {
+      if (filled === frame.length) {
+        yield [frame, false];
+        filled = 0;
+      }
+      if (filled === 0 && chunk.length - at > frame.length) {
+        yield [chunk.subarray(at, at + frame.length), false];
+        at += frame.length;
+        continue;
+      }
+      const part = chunk.subarray(at, at + frame.length - filled);
+      frame.set(part, filled);
+      filled += part.length;
+      at += part.length;
+    }
+  }
+  yield [frame.subarray(0, filled), true];
+}

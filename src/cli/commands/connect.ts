@@ -1,0 +1,175 @@
+/**
+ * `holdfast connect`: redis-cli in a member of the cluster, logged in. There the names that a cluster redirects to are
+ * known, which they are not at the end of a port-forward, and nobody needs a redis-cli of his own.
+ */
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { ApiError, isNotFound } from '#kube/errors.ts';
+import { fieldAt, listAt, numberAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { LABELS, PATHS } from '#api/names.ts';
+import { findCluster, type Kube, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
+import { mayAnswer, podsOf } from '#cli/members.ts';
+import {
+  EXIT,
+  type GivenOptions,
+  UsageError,
+  type Verb,
+  VerbError,
+  programName,
+} from '#cli/verb.ts';
+import { pictureOfPod } from '#cli/words/pods.ts';
+import { type Login, redisCliArguments } from '#cli/words/redis-cli.ts';
+
+export const connect: Verb = {
+  synopsis: 'connect CLUSTER [--user NAME] [-- ARGUMENT…]',
+  help: `connect opens redis-cli in a member of the cluster, with TLS, user and password set up. Arguments after -- are
+redis-cli's: connect shop -- get greeting. It needs kubectl, and the right to create pods/exec.
+
+  --user NAME      of the ACL (default: default, else the first); the password is taken from its Secret, or asked for
+`,
+  options: { ...KUBE_OPTIONS, user: { type: 'string' } },
+  async run(options, operands) {
+    const [name, ...words] = operands;
+    if (name === undefined) throw new UsageError('connect needs the name of a cluster');
+    await withKube(options, async (kube) => {
+      const cluster = await findCluster(kube, name);
+      const pod = await servingPod(kube, name);
+      const login = await loginOf(kube, cluster, options['user']);
+      const target = { pod, flags: kubectlFlags(kube, options) };
+      const port = numberAt(cluster, 'spec', 'port') || 6379;
+      const args = redisCliArguments({
+        port,
+        clusterMode: fieldAt(cluster, 'spec', 'clusterMode') !== false,
+        caFile: fieldAt(cluster, 'spec', 'tlsEnabled') === false ? '' : `${PATHS.clientTls}/ca.crt`,
+        login,
+      });
+      const all = [...args, ...words];
+      process.exitCode =
+        login.password === null
+          ? await exec(target, ['redis-cli', ...all])
+          : await execWithPassword(target, login.password, all);
+    });
+  },
+};
+
+interface Target {
+  readonly pod: string;
+  readonly flags: readonly string[];
+}
+
+const CONTAINER = 'holdfast';
+
+function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: GivenOptions): string[] {
+  return [
+    ...(kubeconfig === undefined ? [] : ['--kubeconfig', String(kubeconfig)]),
+    ...(context === undefined ? [] : ['--context', String(context)]),
+    '--namespace',
+    namespace,
+  ];
+}
+
+/** A primary of an older version is not ready when its disk is full, and serves whoever comes to delete keys. */
+async function servingPod(kube: Kube, cluster: string): Promise<string> {
+  const hidden: string[] = [];
+  const pods = await podsOf(kube, kube.namespace, cluster, hidden);
+  if (pods === null) throw new VerbError(hidden.join('; '), EXIT.unknown);
+  const data = [...pods.values()].filter(
+    ({ metadata }) => metadata.labels?.[LABELS.component] === 'data',
+  );
+  const found = data.find((pod) => pictureOfPod(pod).ready) ?? data.find(mayAnswer);
+  if (found !== undefined) return found.metadata.name;
+  throw new VerbError(`no member of ${cluster} runs: see ${programName()} status ${cluster}`);
+}
+
+/** Who to be, out of the cluster's ACL. */
+async function loginOf(
+  { client, namespace }: Kube,
+  cluster: KubeObject,
+  asked: GivenOptions[string],
+): Promise<Login> {
+  const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
+  if (aclName === 'open-access') return { user: String(asked ?? ''), password: null, asks: false };
+  let user = String(asked ?? '');
+  try {
+    if (user === '') {
+      const names = listAt(await client.get('ACL', namespace, aclName), 'spec', 'userNames');
+      const existing = (await client.list('User', namespace)).items.map((one) => one.metadata.name);
+      const admitted = names.map(String).filter((one) => existing.includes(one));
+      user = admitted.find((one) => one === 'default') ?? admitted[0] ?? '';
+      if (user === '') throw new VerbError(`the ACL ${aclName} admits nobody`);
+    }
+    const object = await client.get('User', namespace, user);
+    const [reference] = listAt(object, 'spec', 'authenticationMode', 'passwords');
+    if (reference === undefined) return { user, password: null, asks: false };
+    const secret = await client.get('Secret', namespace, stringAt(reference, 'name'));
+    const encoded = stringAt(secret, 'data', stringAt(reference, 'key'));
+    const password = Buffer.from(encoded, 'base64').toString('utf8');
+    // redis-cli asks for what cannot be handed over as a line
+    return /^[^\n]+$/.test(password)
+      ? { user, password, asks: false }
+      : { user, password: null, asks: true };
+  } catch (error) {
+    if (!(error instanceof ApiError) || (error.status !== 403 && !isNotFound(error))) throw error;
+    return { user, password: null, asks: true };
+  }
+}
+
+function kubectl(
+  { flags }: Target,
+  args: readonly string[],
+  stdio: 'inherit' | ['pipe', 'pipe', 'inherit'],
+) {
+  return spawn('kubectl', [...flags, 'exec', ...args], { stdio });
+}
+
+function ended(child: ReturnType<typeof kubectl>): Promise<number> {
+  return new Promise((resolve, reject) => {
+    child.on('error', (error: NodeJS.ErrnoException) => {
+      const isMissing = error.code === 'ENOENT';
+      reject(isMissing ? new VerbError('connect needs kubectl on PATH', EXIT.unknown) : error);
+    });
+    child.on('close', (code) => resolve(code ?? EXIT.failed));
+  });
+}
+
+async function exec(target: Target, command: readonly string[]): Promise<number> {
+  const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['-t'] : [];
+  // what a terminal sends is kubectl's, Ctrl-C too
+  const ignore = (): void => undefined;
+  process.on('SIGINT', ignore);
+  try {
+    const where = ['-i', ...terminal, target.pod, '-c', CONTAINER, '--'];
+    return await ended(kubectl(target, [...where, ...command], 'inherit'));
+  } finally {
+    process.off('SIGINT', ignore);
+  }
+}
+
+const GIVE = 'umask 077 && mkfifo "$0" && echo ready && cat > "$0"';
+const TAKE =
+  'IFS= read -r REDISCLI_AUTH < "$0"; rm -f "$0"; export REDISCLI_AUTH; exec redis-cli "$@"';
+
+/**
+ * The password goes through a pipe in the pod. So it is in no argument, which the API server's audit log and every
+ * process there would see, and on no disk; standard input is left to redis-cli.
+ */
+async function execWithPassword(
+  target: Target,
+  password: string,
+  args: readonly string[],
+): Promise<number> {
+  const pipe = `${PATHS.temporary}/holdfast-${randomUUID()}`;
+  const give = ['-i', target.pod, '-c', CONTAINER, '--', 'timeout', '30', 'sh', '-c', GIVE, pipe];
+  const giver = kubectl(target, give, ['pipe', 'pipe', 'inherit']);
+  const gone = ended(giver);
+  const ready = new Promise<'ready'>((resolve) => {
+    giver.stdout?.once('data', () => resolve('ready'));
+  });
+  giver.stdin?.on('error', () => undefined);
+  giver.stdin?.end(`${password}\n`);
+  if ((await Promise.race([ready, gone])) !== 'ready') return EXIT.unknown;
+  const code = await exec(target, ['sh', '-c', TAKE, pipe, ...args]);
+  giver.kill();
+  return code;
+}

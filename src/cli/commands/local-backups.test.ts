@@ -1,0 +1,126 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Manifest } from '#backup/catalog/manifest.ts';
+import { LocalCluster } from '#local/cluster.ts';
+import { defineClusters } from '#local/definition.ts';
+import { loadManifests } from '#local/manifest/manifest.ts';
+
+async function holdfast(...args: string[]): Promise<string> {
+  const main = join(import.meta.dirname, '../main.ts');
+  return (await promisify(execFile)(process.execPath, [main, ...args])).stdout;
+}
+
+function manifestOf(folder: string, name: string, spec: object): string {
+  const path = join(folder, `${name}.json`);
+  const plain = { aclName: 'open-access', tlsEnabled: false, numReplicasPerShard: 0 };
+  const object = {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'MemoryCluster',
+    metadata: { name },
+    spec: { ...plain, ...spec },
+  };
+  writeFileSync(path, JSON.stringify(object));
+  return path;
+}
+
+test('a running cluster is backed up, listed, exported and restored from a terminal', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-backup-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const [data, place] = [join(folder, 'data'), join(folder, 'backups')];
+  const [definition] = defineClusters(loadManifests([manifestOf(folder, 'shop', {})]));
+  const shop = new LocalCluster({ definition, directory: data, basePort: 0 });
+  await shop.start();
+  const [{ port }] = shop.endpoints;
+  const client = new Redis({ port });
+  await client.set('k', 'v');
+  client.disconnect();
+
+  const made = await holdfast('backup', 'shop', place, '--data', data, '--name', 'monday');
+  await shop.stop();
+  expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}1 keys {2}\d+ B\n$/);
+  expect(await holdfast('backups', place)).toBe(made);
+  const [object] = made.split(' ');
+  const { parts } = JSON.parse(readFileSync(join(place, object), 'utf8')) as Manifest;
+  expect(readFileSync(join(place, parts[0].object), 'latin1')).not.toContain('+@all');
+  const rdb = object.replace('.json', '.rdb');
+  expect(await holdfast('export', place, object)).toMatch(`${rdb}: `);
+  for (const [from, name, expiry] of [
+    [object, 'again', 'shift'],
+    [rdb, 'moved', 'keep'],
+  ]) {
+    const manifest = manifestOf(folder, name, { numShards: 2 });
+    const where = ['--data', data, '--expiry', expiry];
+    const said = await holdfast('restore', place, from, manifest, ...where, '--once');
+    expect(said).toContain(`${name}: shard 0002 is formed`);
+  }
+  const over = holdfast(
+    'restore',
+    place,
+    rdb,
+    join(folder, 'again.json'),
+    '--data',
+    data,
+    '--once',
+  );
+  await expect(over).rejects.toMatchObject({
+    stderr: expect.stringMatching(/again already exists/),
+  });
+  const none = holdfast(
+    'restore',
+    place,
+    'none.json',
+    manifestOf(folder, 'none', {}),
+    '--data',
+    data,
+    '--once',
+  );
+  await expect(none).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/none\.json/),
+  });
+}, 180_000);
+
+test('a Snapshot in a manifest is made once, into a folder for the claim of its volume', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-snapshot-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const data = join(folder, 'data');
+  const backups = { volumeClaim: { name: 'backups', path: 'shops' } };
+  const cluster = manifestOf(folder, 'shop', { backups });
+  const snapshot = join(folder, 'monday.yaml');
+  writeFileSync(
+    snapshot,
+    `{apiVersion: holdfast.dev/v1alpha1, kind: Snapshot, metadata: {name: monday}, spec: {clusterName: shop}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: backups}}
+`,
+  );
+  const run = async (): Promise<string | undefined> => {
+    const said = await holdfast('local', cluster, snapshot, '--data', data, '--once');
+    return /shop: snapshot monday: (.*)/.exec(said)?.[1];
+  };
+  const made = await run();
+  expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}0 keys/);
+  expect(await run()).toBe(made);
+  expect(await holdfast('backups', join(data, 'volume.backups', 'shops'))).toBe(`${made}\n`);
+}, 180_000);
+
+test('what is missing on the command line is named', async () => {
+  await expect(holdfast('backup', 'shop', '--data', '.data')).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/it needs a CLUSTER, a PLACE/),
+  });
+  const never = holdfast('restore', 'place', 'backup', 'manifest', '--expiry', 'never');
+  await expect(never).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/--expiry never must be keep or shift/),
+  });
+  await expect(holdfast('backups', 's3://x')).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/s3:\/\/x is no bucket/),
+  });
+});

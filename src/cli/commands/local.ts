@@ -1,0 +1,238 @@
+/** `holdfast local`: runs the clusters of Kubernetes manifests as processes on this machine until it is interrupted. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { canWatch, ManifestWatch, type Saved } from '#local/manifest/watch.ts';
+import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
+import { HIGHEST_PORT, type MemberPorts, portsOf } from '#local/ports.ts';
+import { redisCli } from '#cli/redis-cli.ts';
+import {
+  backupLine,
+  eventLine,
+  memberLines,
+  portsLine,
+  seconds,
+  sentinelLine,
+  untilInterrupted,
+} from '#cli/terminal.ts';
+import { type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
+
+export const local: Verb = {
+  synopsis:
+    'local MANIFEST… [--data DIR] [--base-port N] [--once] [--test-commands [--shards N | --plain]]',
+  help: `local runs the MemoryClusters of Kubernetes manifests (with their User, ACL, Secret and Snapshot objects) as
+processes on this machine and keeps them running, until Ctrl-C. When a manifest is saved they follow it: in
+shards, replicas, log copies, users and parameters.
+
+  MANIFEST         a file in YAML or JSON, a folder of them, or - for standard input
+  --data DIR       where everything is kept, also for the next time (default: .data)
+  --base-port N    port of the first data member (default: as before, or spec.port); from there on a cluster
+                   takes 6 ports for each data member and 4 for each log member
+  --test-commands  for test suites made for Redis: members take CONFIG and DEBUG, from anybody. Without a MANIFEST
+                   it starts a cluster without TLS, users or replicas, of N shards (default: 1), or with --plain
+                   one without cluster mode
+  --once           stop as soon as every cluster is ready, in the shards and members that its manifest asks for
+`,
+  options: {
+    data: { type: 'string' },
+    'base-port': { type: 'string' },
+    once: { type: 'boolean' },
+    'test-commands': { type: 'boolean' },
+    shards: { type: 'string' },
+    plain: { type: 'boolean' },
+  },
+  async run(options, manifests) {
+    const { data = '.data', once = false, 'test-commands': testCommands = false } = options;
+    const basePort = readBasePort(options);
+    const definitions = defineClusters(manifestsOf(options, manifests));
+    if (testCommands === true) {
+      console.log('CONFIG and DEBUG are open to every client: this is for tests, not for data.');
+    }
+    await runClusters(definitions, {
+      directory: String(data),
+      basePort,
+      once: once === true,
+      testCommands: testCommands === true,
+      watched: canWatch(manifests) ? manifests : [],
+    });
+  },
+};
+
+export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
+  readonly directory: string;
+  /** Null: as before, or what the manifests say. */
+  readonly basePort: number | null;
+  readonly once: boolean;
+  /** Members admit CONFIG and DEBUG. */
+  readonly testCommands: boolean;
+  /** Files and folders that the definitions are from, where the clusters are to follow them. */
+  readonly watched?: readonly string[];
+}
+
+const MOST_SHARDS = 100;
+/** Between two looks at the manifests: so long a file has to stay as it is before it counts. */
+const WATCH_MS = 500;
+
+function manifestsOf(
+  { shards: given, plain = false, 'test-commands': testCommands }: GivenOptions,
+  files: readonly string[],
+): Manifests {
+  if (files.length > 0) {
+    if (given !== undefined) throw new UsageError('--shards goes without a manifest');
+    if (plain === true)
+      throw new UsageError('--plain goes without a manifest: spec.clusterMode says it');
+    return loadManifests(files);
+  }
+  if (testCommands !== true) throw new UsageError('local needs at least one manifest');
+  if (plain === true && given !== undefined) throw new UsageError('--plain means one shard');
+  const numShards = given === undefined ? 1 : Number(given);
+  if (!Number.isInteger(numShards) || numShards < 1 || numShards > MOST_SHARDS) {
+    throw new UsageError(`--shards ${String(given)} must be 1 to ${MOST_SHARDS}`);
+  }
+  const clusterMode = plain !== true;
+  const object = {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'MemoryCluster',
+    metadata: { name: clusterMode ? `suite-${numShards}` : 'suite-plain' },
+    spec: {
+      clusterMode,
+      numShards,
+      numReplicasPerShard: 0,
+      aclName: 'open-access',
+      tlsEnabled: false,
+    },
+  };
+  return parseManifests('--test-commands', JSON.stringify(object));
+}
+
+/** Null when none is given. */
+export function readBasePort({ 'base-port': given }: GivenOptions): number | null {
+  if (given === undefined) return null;
+  const port = Number(given);
+  if (!Number.isInteger(port) || port < 1024 || port > HIGHEST_PORT) {
+    throw new UsageError(`--base-port ${String(given)} must be 1024 to ${HIGHEST_PORT}`);
+  }
+  return port;
+}
+
+/** Starts the clusters one after another, each on the ports after the last one's. */
+export async function runClusters(
+  definitions: readonly ClusterDefinition[],
+  options: RunOptions,
+): Promise<void> {
+  const { basePort: firstPort, once, watched = [] } = options;
+  const clusters: LocalCluster[] = [];
+  const interrupted = untilInterrupted();
+  const over = new AbortController();
+  try {
+    let basePort = firstPort;
+    const beside: MemberPorts[] = [];
+    for (const definition of definitions) {
+      const cluster = makeCluster(definition, basePort, beside, options);
+      clusters.push(cluster);
+      const starting = startCluster(cluster, definition, once);
+      if ((await Promise.race([starting, interrupted])) === 'interrupted') return;
+      beside.push(...cluster.members().map(({ ports }) => ports));
+      if (basePort !== null) basePort = (portsOf(beside).at(-1) ?? basePort) + 1;
+    }
+    if (once) {
+      await Promise.race([Promise.all(clusters.map((one) => one.settled())), interrupted]);
+      return;
+    }
+    console.log('\nRunning until Ctrl-C.');
+    if (watched.length > 0) {
+      void followManifests(clusters, new ManifestWatch(watched, definitions), over.signal);
+    }
+    await interrupted;
+  } finally {
+    over.abort();
+    if (clusters.length > 0) console.log('Stopping…');
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+async function followManifests(
+  clusters: readonly LocalCluster[],
+  watch: ManifestWatch,
+  over: AbortSignal,
+): Promise<void> {
+  while (!over.aborted) {
+    const saved = watch.look();
+    if (saved !== null) await follow(clusters, saved);
+    await sleep(WATCH_MS, undefined, { ref: false });
+  }
+}
+
+async function follow(clusters: readonly LocalCluster[], saved: Saved): Promise<void> {
+  if ('problems' in saved) {
+    console.log('The manifests cannot be used as they are now; all goes on as it was:');
+    for (const problem of saved.problems) console.log(`  ${problem}`);
+    return;
+  }
+  for (const cluster of clusters) {
+    const wanted = saved.definitions.find(({ name }) => name === cluster.name);
+    const lines =
+      wanted === undefined
+        ? ['is not in the manifests any more; it goes on as it was until Ctrl-C']
+        : await cluster.follow(wanted);
+    for (const line of lines) console.log(`${cluster.name}: ${line}`);
+  }
+  for (const { name } of saved.definitions) {
+    if (clusters.some((cluster) => cluster.name === name)) continue;
+    console.log(`${name}: is new in the manifests; that needs a new start`);
+  }
+}
+
+function makeCluster(
+  definition: ClusterDefinition,
+  basePort: number | null,
+  beside: readonly MemberPorts[],
+  { directory, testCommands, bringContent }: RunOptions,
+): LocalCluster {
+  const cluster: LocalCluster = new LocalCluster({
+    definition,
+    directory,
+    ...(basePort === null ? {} : { basePort }),
+    beside: [...beside],
+    ...(bringContent === undefined ? {} : { bringContent }),
+    ...(testCommands ? { nodeOptions: { enableTestCommands: 'yes', maxmemory: 0 } } : {}),
+    onEvent: (event) => {
+      const line = eventLine(event);
+      if (line !== null) console.log(`${definition.name}: ${line}`);
+      if (event.type === 'settled') void tellMembers(cluster);
+    },
+  });
+  return cluster;
+}
+
+async function tellMembers(cluster: LocalCluster): Promise<void> {
+  for (const line of await memberLines(cluster)) console.log(`  ${line}`);
+}
+
+async function startCluster(
+  cluster: LocalCluster,
+  definition: ClusterDefinition,
+  once: boolean,
+): Promise<void> {
+  const startedAtMs = performance.now();
+  console.log(`${definition.name}: starting`);
+  if (definition.inactive.length > 0) {
+    console.log(`${definition.name}: without effect for now: ${definition.inactive.join(', ')}`);
+  }
+  for (const oddity of definition.oddities) console.log(`${definition.name}: ${oddity}`);
+  await cluster.start();
+  console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
+  await tellMembers(cluster);
+  const sentinel = sentinelLine(cluster);
+  if (sentinel !== null) console.log(`  ${sentinel}`);
+  console.log(`  ${portsLine(cluster)}`);
+  console.log(`  ${redisCli(cluster)}`);
+  for (const snapshot of definition.snapshots) {
+    const report = await cluster.makeSnapshot(snapshot);
+    const isMade = report.type === 'backup';
+    const what = isMade ? backupLine(report) : `failed: ${report.message}`;
+    console.log(`${definition.name}: snapshot ${snapshot.name}: ${what}`);
+    // for who runs this only to have it made
+    if (!isMade && once) process.exitCode = 1;
+  }
+}

@@ -1,0 +1,157 @@
+/** `holdfast logs`: what the members of a cluster have written, in the order of time. */
+import { errorMessage } from '#kube/errors.ts';
+import { pathOf } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import {
+  findCluster,
+  ifAllowed,
+  type Kube,
+  KUBE_OPTIONS,
+  wantsJson,
+  withKube,
+  wordsOf,
+} from '#cli/kube.ts';
+import { podsOf } from '#cli/members.ts';
+import { TERMINAL } from '#cli/paint.ts';
+import { printableLog } from '#cli/printable-log.ts';
+import { untilInterrupted } from '#cli/terminal.ts';
+import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
+import { type LogLine, logLine, logText, merged } from '#cli/words/log.ts';
+
+const DEFAULT_LINES = 100;
+
+export const logs: Verb = {
+  synopsis: 'logs CLUSTER [MEMBER…] [--tail N] [--follow]',
+  help: `logs shows the logs of all members, or of those named, in the order of time and readable; with -o json as they were
+written, one object a line.
+
+  --tail N         of each member (default: ${DEFAULT_LINES})
+  -f, --follow     and what is written from now on, until Ctrl-C
+`,
+  options: {
+    ...KUBE_OPTIONS,
+    tail: { type: 'string' },
+    follow: { type: 'boolean', short: 'f' },
+  },
+  async run(options, operands) {
+    const [name, ...members] = operands;
+    if (name === undefined) throw new UsageError('logs needs the name of a cluster');
+    const lines = linesOf(options);
+    const asJson = wantsJson(options);
+    const write = (received: LogLine): void => {
+      const line = printableLog(received);
+      process.stdout.write(`${asJson ? line.raw : logText(line, TERMINAL)}\n`);
+    };
+    await withKube(options, async (kube) => {
+      await findCluster(kube, name);
+      const pods = await chosenPods(kube, name, members);
+      if (options['follow'] === true) await follow(kube, pods, lines, write);
+      else for (const line of await past(kube, pods, lines)) write(line);
+    });
+  },
+};
+
+function linesOf({ tail }: GivenOptions): number {
+  const lines = tail === undefined ? DEFAULT_LINES : Number(tail);
+  if (Number.isInteger(lines) && lines >= 0) return lines;
+  throw new UsageError(`--tail ${String(tail)} must be a number`);
+}
+
+type Pods = ReadonlyMap<string, KubeObject>;
+
+async function chosenPods(kube: Kube, cluster: string, members: readonly string[]): Promise<Pods> {
+  const hidden: string[] = [];
+  const pods = await podsOf(kube, kube.namespace, cluster, hidden);
+  if (pods === null) throw new VerbError(hidden.join('; '), EXIT.unknown);
+  const unknown = members.find((member) => !pods.has(member));
+  if (unknown !== undefined) {
+    throw new UsageError(
+      `${cluster} has no pod of a member ${unknown}, but of ${[...pods.keys()].join(', ')}`,
+    );
+  }
+  return members.length === 0
+    ? pods
+    : new Map([...pods].filter(([member]) => members.includes(member)));
+}
+
+async function past(kube: Kube, pods: Pods, lines: number): Promise<readonly LogLine[]> {
+  const hidden: string[] = [];
+  const found = await Promise.all(
+    [...pods].map(async ([member, { metadata }]) => {
+      const text = await ifAllowed(member, hidden, () =>
+        kube.client.log(kube.namespace, metadata.name, lines),
+      );
+      return linesIn(text ?? '', member);
+    }),
+  );
+  for (const line of hidden) process.stderr.write(`${line}\n`);
+  if (hidden.length === pods.size && pods.size > 0) process.exitCode = EXIT.unknown;
+  return merged(found);
+}
+
+function linesIn(text: string, member: string): readonly LogLine[] {
+  const lines: LogLine[] = [];
+  for (const line of text.split('\n')) {
+    if (line !== '') lines.push(logLine(line, member, lines.at(-1)?.time ?? ''));
+  }
+  return lines;
+}
+
+/** Lines of several members come a little out of order; for so long they are kept to be sorted. */
+const SORTED_WITHIN_MS = 300;
+const RETRY_MS = 2000;
+/** As long as timers go: a member that has nothing to say is silent. */
+const FOR_EVER_MS = 2 ** 31 - 1;
+
+async function follow(
+  kube: Kube,
+  pods: Pods,
+  lines: number,
+  write: (line: LogLine) => void,
+): Promise<void> {
+  const interrupted = untilInterrupted();
+  const abort = new AbortController();
+  let waiting: LogLine[] = [];
+  const timer = setInterval(() => {
+    const sorted = merged([waiting]);
+    waiting = [];
+    sorted.forEach(write);
+  }, SORTED_WITHIN_MS);
+  const listen = async (member: string, pod: string): Promise<void> => {
+    let last = '';
+    let said = '';
+    let from: Record<string, string> = { tailLines: String(lines) };
+    while (!abort.signal.aborted) {
+      const known = last;
+      try {
+        await kube.client.stream({
+          path: pathOf('Pod', kube.namespace, pod, 'log'),
+          query: { follow: 'true', ...from },
+          silenceMs: FOR_EVER_MS,
+          signal: abort.signal,
+          onLine: (text) => {
+            const line = logLine(text, member, last);
+            // whoever asks again is given that whole second again
+            if (known !== '' && line.time <= known) return;
+            last = line.time;
+            waiting.push(line);
+          },
+        });
+      } catch (error) {
+        if (abort.signal.aborted) return;
+        const words = `${member}: ${wordsOf(error, 'the API server') ?? errorMessage(error)}\n`;
+        if (words !== said) process.stderr.write(words);
+        said = words;
+      }
+      // the pod is being made again: its new container begins with an empty log
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      if (last !== '') from = { sinceTime: last };
+    }
+  };
+  const listening = [...pods].map(([member, { metadata }]) => listen(member, metadata.name));
+  await interrupted;
+  abort.abort();
+  clearInterval(timer);
+  merged([waiting]).forEach(write);
+  await Promise.race([Promise.all(listening), new Promise((resolve) => setTimeout(resolve, 100))]);
+}

@@ -1,0 +1,128 @@
+/** `holdfast report`: all that somebody needs who is asked for help, in one file, and no secret. */
+import { writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import type { KindName } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { connectionSecretName, LABELS } from '#api/names.ts';
+import {
+  findCluster,
+  ifAllowed,
+  type Kube,
+  KUBE_OPTIONS,
+  oneCluster,
+  wantsJson,
+  withKube,
+  writeJson,
+} from '#cli/kube.ts';
+import { metricsText, podsOf } from '#cli/members.ts';
+import { look } from './status.ts';
+import type { Verb } from '#cli/verb.ts';
+import { size } from '#cli/words/amounts.ts';
+import { concerns } from '#cli/words/events.ts';
+import { PLAIN } from '#cli/words/paint.ts';
+import { Redactor } from '#cli/words/redact.ts';
+import { archive, type ArchivedFile } from '#cli/words/tar.ts';
+import { treeOf } from '#cli/words/tree.ts';
+
+export const report: Verb = {
+  synopsis: 'report CLUSTER [--file FILE]',
+  help: `report writes objects, events, logs and metrics of a cluster into one file for whoever helps you. Values of Secrets and of
+environment variables, passwords and keys are left out; names, addresses and what logs say are not, so look into it first.
+
+  --file FILE      where to (default: CLUSTER-report.tar.gz)
+`,
+  options: { ...KUBE_OPTIONS, file: { type: 'string' } },
+  async run(options, operands) {
+    const name = oneCluster('report', operands);
+    const asJson = wantsJson(options);
+    await withKube(options, async (kube) => {
+      const cluster = await findCluster(kube, name);
+      const hidden: string[] = [];
+      const files = await collect(kube, cluster, hidden);
+      const file = String(options['file'] ?? `${name}-report.tar.gz`);
+      const content = gzipSync(archive(files, Date.now() / 1000));
+      writeFileSync(file, content, { mode: 0o600 });
+      if (asJson) writeJson({ file, files: files.map(({ path }) => path), hidden });
+      else {
+        const left = hidden.map((line) => `  without ${line}\n`).join('');
+        process.stdout.write(`${file}: ${files.length} files, ${size(content.length)}\n${left}`);
+      }
+    });
+  },
+};
+
+/** What belongs to the cluster by its label. */
+const LABELLED: readonly KindName[] = [
+  'StatefulSet',
+  'Pod',
+  'PersistentVolumeClaim',
+  'Service',
+  'ConfigMap',
+  'PodDisruptionBudget',
+  'NetworkPolicy',
+  'Job',
+];
+const OURS: readonly KindName[] = ['User', 'ACL', 'Snapshot'];
+const LOG_LINES = 5000;
+
+async function collect(
+  kube: Kube,
+  cluster: KubeObject,
+  hidden: string[],
+): Promise<readonly ArchivedFile[]> {
+  const { client, namespace } = kube;
+  const { name } = cluster.metadata;
+  const list = async (kind: KindName, labelSelector = ''): Promise<readonly KubeObject[]> =>
+    (await ifAllowed(kind, hidden, () => client.list(kind, namespace, { labelSelector })))?.items ??
+    [];
+  const secrets = await list('Secret');
+  const redactor = new Redactor(secrets.flatMap((secret) => valuesOf(secret, name)));
+  const files: ArchivedFile[] = [];
+  const add = (path: string, text: string): void => {
+    files.push({ path: `${name}-report/${path}`, text: redactor.text(text) });
+  };
+  const addObjects = (objects: readonly KubeObject[]): void => {
+    for (const object of objects) {
+      const text = JSON.stringify(redactor.object(object), null, 2);
+      add(`objects/${object.kind}/${object.metadata.name}.json`, `${text}\n`);
+    }
+  };
+  const picture = await look(kube, cluster);
+  const tree = treeOf(picture, { paint: PLAIN, nowMs: Date.now(), withNamespace: true });
+  add('status.txt', `${tree.join('\n')}\n`);
+  addObjects([cluster]);
+  for (const kind of OURS) addObjects(await list(kind));
+  for (const kind of LABELLED) addObjects(await list(kind, `${LABELS.cluster}=${name}`));
+  addObjects(secrets.filter((secret) => secret.metadata.labels?.[LABELS.cluster] === name));
+  const events = (await list('Event')).filter((event) => concerns(event, name));
+  add(
+    'events.json',
+    `${JSON.stringify(
+      events.map((event) => redactor.object(event)),
+      null,
+      2,
+    )}\n`,
+  );
+  for (const [member, pod] of (await podsOf(kube, namespace, name, hidden)) ?? []) {
+    const log = await ifAllowed(`log of ${member}`, hidden, () =>
+      client.log(namespace, pod.metadata.name, LOG_LINES),
+    );
+    if (log !== null) add(`logs/${member}.log`, log);
+    const metrics = await ifAllowed(`metrics of ${member}`, hidden, () =>
+      metricsText(kube, pod.metadata),
+    );
+    if (metrics !== null) add(`metrics/${member}.txt`, metrics);
+  }
+  if (hidden.length > 0) add('not-there.txt', `${hidden.join('\n')}\n`);
+  return files;
+}
+
+/** What of a Secret must not be seen anywhere: not what is told to every client, such as addresses and certificates. */
+function valuesOf(secret: KubeObject, cluster: string): string[] {
+  if (secret.metadata.name === connectionSecretName(cluster)) return [];
+  const data = secret['data'];
+  return Object.entries(typeof data === 'object' && data !== null ? data : {}).flatMap(
+    ([key, value]) =>
+      key.endsWith('.crt') ? [] : [Buffer.from(String(value), 'base64').toString('utf8')],
+  );
+}

@@ -1,0 +1,160 @@
+/**
+ * `holdfast restore SNAPSHOT NAME`: a new cluster on Kubernetes that begins with a backup.
+ *
+ * Invariants: its only write creates one object; the ACL is that of a cluster or was named, never the open default.
+ */
+import { stringify } from 'yaml';
+import { API_VERSION } from '#api/kinds.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { LABELS } from '#api/names.ts';
+import { clustersIn, createNew, findCluster, ifAllowed, type Kube } from '#cli/kube.ts';
+import { KUBE_OPTIONS, nameTaken, withKube, writeJson } from '#cli/kube.ts';
+import { localRestore, readExpiry } from './local-backups.ts';
+import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
+import { follow, readWaiting, WAIT_OPTIONS } from '#cli/waiting.ts';
+import { inheritance } from '#cli/words/inheritance.ts';
+import { restoreProgress, whyNotRestorable } from '#cli/words/progress.ts';
+
+const MOST_NAMED = 10;
+
+export const restore: Verb = {
+  synopsis: 'restore SNAPSHOT NAME [--like CLUSTER] [--acl NAME] [--dry-run] [--no-wait]',
+  help: `restore SNAPSHOT NAME makes a new cluster on Kubernetes that begins with a Snapshot, and waits until it serves. It gets the
+spec of the cluster that was backed up; when that is gone, say --like or --acl. No cluster that exists is changed.
+
+  --like CLUSTER   takes the spec of this cluster
+  --acl NAME       who may connect; open-access for everyone
+  --shards N       another number of shards
+  --replicas N     another number of replicas of each shard
+  --expiry shift   keys have as much time left as when the backup was made (default: keep)
+  --dry-run        prints the manifest, and makes nothing
+  --timeout TIME   how long it waits, as 90s, 10m or 2h (default: 1h)
+`,
+  options: {
+    ...KUBE_OPTIONS,
+    ...WAIT_OPTIONS,
+    like: { type: 'string' },
+    acl: { type: 'string' },
+    shards: { type: 'string' },
+    replicas: { type: 'string' },
+    expiry: { type: 'string' },
+    'dry-run': { type: 'boolean' },
+  },
+  local: { verb: localRestore, leastOperands: 3 },
+  async run(options, [snapshotName, name]) {
+    if (name === undefined || `${snapshotName}${name}`.includes('/')) {
+      throw new UsageError(
+        'restore needs a SNAPSHOT and the NAME of the new cluster; on this machine a PLACE, a BACKUP, a MANIFEST',
+      );
+    }
+    const waiting = readWaiting(options);
+    const asked = askedSpec(snapshotName, options);
+    await withKube(options, async (kube) => {
+      const clusters = await clustersIn(kube, kube.namespace);
+      const snapshot = await findSnapshot(kube, snapshotName);
+      // with --dry-run, too: `kubectl apply` of what it prints would change that cluster
+      const taken = clusters.find(({ metadata }) => metadata.name === name);
+      if (taken !== undefined) throw nameTaken('MemoryCluster', name);
+      const { spec, note } = await baseSpec(kube, snapshot, clusters, options);
+      const cluster = {
+        apiVersion: API_VERSION,
+        kind: 'MemoryCluster',
+        metadata: { name, namespace: kube.namespace },
+        spec: { ...spec, ...asked },
+      };
+      const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
+      if (!parsed.ok) throw new VerbError(describeErrors(parsed.errors), EXIT.usage);
+      await refuseOldClaims(kube, name);
+      process.stderr.write(`${name} gets ${note}\n`);
+      if (options['dry-run'] !== true) {
+        const made = await createNew(kube, cluster);
+        await follow(kube, 'MemoryCluster', made, restoreProgress, waiting);
+      } else if (waiting.asJson) writeJson(cluster);
+      // as kubectl reads it: a parameter "yes" needs its quotes
+      else process.stdout.write(stringify(cluster, { version: '1.1' }));
+    });
+  },
+};
+
+function askedSpec(snapshotName: string, options: GivenOptions): object {
+  const count = (option: string): number => {
+    const given = String(options[option]);
+    if (!/^\d+$/.test(given)) throw new UsageError(`--${option} ${given} must be a number`);
+    return Number(given);
+  };
+  const { acl, shards, replicas } = options;
+  // as from a variable that is not set; it must not come to mean the default
+  if (acl === '') throw new UsageError('--acl needs a name');
+  return {
+    ...(acl === undefined ? {} : { aclName: acl }),
+    ...(shards === undefined ? {} : { numShards: count('shards') }),
+    ...(replicas === undefined ? {} : { numReplicasPerShard: count('replicas') }),
+    restoreFrom: { snapshotName, expiry: readExpiry(options) },
+  };
+}
+
+async function findSnapshot({ client, namespace }: Kube, name: string): Promise<KubeObject> {
+  const { items } = await client.list('Snapshot', namespace);
+  const found = items.find(({ metadata }) => metadata.name === name);
+  if (found === undefined) {
+    const timeOf = (one: KubeObject): string => stringAt(one, 'status', 'completedAt');
+    const newest = items
+      .filter((one) => whyNotRestorable(one) === null)
+      .toSorted((one, other) => timeOf(other).localeCompare(timeOf(one)))
+      .slice(0, MOST_NAMED)
+      .map(({ metadata }) => metadata.name);
+    const hint = newest.length > 0 ? `the newest are: ${newest.join(', ')}` : 'none is complete';
+    const message = `there is no Snapshot ${name} in namespace ${namespace}; ${hint}`;
+    throw new VerbError(message, EXIT.unknown);
+  }
+  const why = whyNotRestorable(found);
+  if (why !== null) throw new VerbError(`the Snapshot ${name} ${why}`);
+  return found;
+}
+
+/** The spec before the options, and where it comes from in words. */
+async function baseSpec(
+  kube: Kube,
+  snapshot: KubeObject,
+  clusters: readonly KubeObject[],
+  { like, acl }: GivenOptions,
+): Promise<{ readonly spec: object; readonly note: string }> {
+  // by its id: a later cluster of the same name may admit other people
+  const [origin, clusterId] = stringAt(snapshot, 'status', 'manifest').split('/');
+  const model =
+    like === undefined
+      ? clusters.find((one) => stringAt(one, 'status', 'clusterId') === clusterId)
+      : await findCluster(kube, String(like));
+  if (model !== undefined) {
+    const { spec, leftOut } = inheritance(model['spec']);
+    const without = leftOut.length === 0 ? '' : `, without ${leftOut.join(', ')}`;
+    return { spec, note: `the spec of ${model.metadata.name}${without}` };
+  }
+  if (acl === undefined) {
+    const hasSuccessor = clusters.some(({ metadata }) => metadata.name === origin);
+    const successor = hasSuccessor ? ' (the present one of this name is another)' : '';
+    throw new VerbError(
+      `the cluster ${origin} that was backed up is gone${successor}, and a backup has no users. ` +
+        'Say whose spec to take with --like CLUSTER, or who may connect with --acl NAME (open-access: everyone)',
+      EXIT.usage,
+    );
+  }
+  return {
+    spec: { numShards: listAt(snapshot, 'status', 'shards').length },
+    note: `the defaults, since ${origin} is gone: their memory and volumes, cluster mode, no encryption at rest, no nightly backups`,
+  };
+}
+
+/** The operator would leave them alone, and the cluster would never start. It says so to who may not list them. */
+async function refuseOldClaims({ client, namespace }: Kube, name: string): Promise<void> {
+  const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
+  const claims = await ifAllowed('claims', [], () =>
+    client.list('PersistentVolumeClaim', namespace, { labelSelector }),
+  );
+  if (claims === null || claims.items.length === 0) return;
+  throw new VerbError(
+    `a former cluster ${name} has left its volumes, which may have newer data than the backup: choose another name. ` +
+      `To see them: kubectl get pvc -n ${namespace} -l ${LABELS.cluster}=${name}`,
+  );
+}

@@ -1,0 +1,226 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { EVENTS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
+import { status } from './status.ts';
+import { VerbError } from '#cli/verb.ts';
+
+let kube: Kubernetes;
+
+beforeEach(async () => {
+  kube = new Kubernetes();
+  await kube.start();
+});
+
+afterEach(async () => {
+  await kube.stop();
+});
+
+const metrics = (role: string, used: number, more = ''): string =>
+  `# HELP holdfast_role x\nholdfast_role{memorycluster="shop",role="${role}"} 1\n` +
+  `holdfast_memory_used_bytes{member="x"} ${used}\nholdfast_maxmemory_bytes{member="x"} 1048576\n${more}`;
+
+async function failure(promise: Promise<unknown>): Promise<VerbError> {
+  const error = await promise.then(() => null).catch((thrown: unknown) => thrown);
+  if (!(error instanceof VerbError)) throw new Error(`no VerbError but ${String(error)}`);
+  return error;
+}
+
+test('a healthy cluster is a tree of shards and members, and the exit code is 0', async () => {
+  kube.putCluster();
+  const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 3\n';
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, lag));
+  kube.metrics.set('shop-0001-002-0', metrics('replica', 262144));
+  kube.metrics.set('shop-0001-l01-0', metrics('log', 0));
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toBe(`shop is healthy
+└─ shard 0001  available  slots 0-16383
+   ├─ shop-0001-001  primary  zone-a  available  512 KiB of 1.0 MiB (50 %)
+   ├─ shop-0001-002  replica  zone-b  available  256 KiB of 1.0 MiB (25 %)  3 entries behind
+   └─ shop-0001-l01  log      zone-c  available
+to connect:
+  endpoint  shop.app.svc.cluster.local:6379
+  primary   shop-primary.app.svc.cluster.local:6379
+  Secret    shop-connection
+`);
+  expect(exitCode).toBe(0);
+});
+
+test('the first line says what is wrong; what there is to do, and the latest events, follow', async () => {
+  kube.putCluster({}, (before) =>
+    withCondition(
+      withCondition(before, 'Ready', 'False', 'ShardUnavailable', 'no primary serves shard 0001'),
+      'Stalled',
+      'True',
+      'Unschedulable',
+      'shop-0001-002: 0/3 nodes are available: 3 Insufficient memory',
+    ),
+  );
+  const scheduled = { type: 'PodScheduled', status: 'False', message: 'Insufficient memory' };
+  kube.putPod('shop-0001-002', { conditions: [scheduled] });
+  const at = new Date(Date.now() - 180_000).toISOString();
+  kube.server.put(EVENTS, {
+    apiVersion: 'events.k8s.io/v1',
+    kind: 'Event',
+    metadata: { name: 'shop.1' },
+    regarding: { kind: 'MemoryCluster', name: 'shop' },
+    type: 'Warning',
+    note: 'shop-0001-002 has no node',
+    eventTime: at,
+  });
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout.split('\n')[0]).toBe(
+    'shop is not served: no primary serves shard 0001; shop-0001-002: 0/3 nodes are available: 3 Insufficient memory',
+  );
+  expect(stdout).toContain('Stalled (Unschedulable): shop-0001-002');
+  expect(stdout).toContain('  → Make room, or change what the scheduler names');
+  expect(stdout).toContain('its pod has no node: Insufficient memory');
+  expect(stdout).toContain('3m  Warning  shop  shop-0001-002 has no node');
+  expect(stdout).toContain('not shown:\n  memory and lag: ');
+  const asked = kube.server.requests
+    .map(({ path }) => path)
+    .filter((path) => path.includes(':9121'));
+  expect(asked.some((path) => path.includes('shop-0001-001'))).toBe(true);
+  expect(asked.some((path) => path.includes('shop-0001-002'))).toBe(false);
+  expect(exitCode).toBe(1);
+});
+
+test('a cause that is known stands in the first line, and nothing advises to wait for it', async () => {
+  const pull = 'shop-0001-002: Back-off pulling image "typo"';
+  kube.putCluster({}, (before) => {
+    const missing = withCondition(before, 'QuorumHealthy', 'True', 'VoterMissing', 'one is gone');
+    const silent = withCondition(missing, 'MembersReachable', 'False', 'Unreachable', 'no answer');
+    return withCondition(silent, 'Stalled', 'True', 'ImageUnavailable', pull);
+  });
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout.split('\n')[0]).toBe(`shop is served, but one is gone; ${pull}`);
+  expect(stdout).toContain('MembersReachable (Unreachable): no answer');
+  expect(stdout.match(/→ .*/g)).toEqual([expect.stringMatching(/image/)]);
+});
+
+test('a pod that finds no node says what it asks for, and no volume is to grow for that', async () => {
+  kube.putCluster({}, (before) => {
+    const forming = withCondition(before, 'Ready', 'False', 'Creating', 'it is being formed');
+    const small = withCondition(forming, 'StorageFits', 'False', 'TooSmall', 'too small');
+    return withCondition(small, 'Stalled', 'True', 'Unschedulable', 'Insufficient memory');
+  });
+  const scheduled = { type: 'PodScheduled', status: 'False', message: 'Insufficient memory' };
+  const containers = [{ resources: { requests: { memory: '200Gi' } } }];
+  kube.putPod('shop-0001-002', { conditions: [scheduled] }, { containers });
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout).toMatch(/^shop cannot be formed: Insufficient memory\n/);
+  expect(stdout).toContain('its pod, which asks for 200Gi of memory, has no node');
+  expect(stdout).not.toContain('StorageFits');
+});
+
+test('a member that does not answer is not called up to date', async () => {
+  kube.putCluster({}, (before) => ({
+    ...before,
+    shards: before.shards.map((shard) => ({
+      ...shard,
+      members: shard.members.map((member) =>
+        member.name === 'shop-0001-002' ? { ...member, state: 'unreachable' as const } : member,
+      ),
+    })),
+  }));
+  const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 0\n';
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, lag));
+  expect((await kube.run(status, ['shop'])).stdout).toMatch(/shop-0001-002 .* unreachable\n/);
+});
+
+test('a disk that is nearly full is named while it still takes writes', async () => {
+  kube.putCluster();
+  const withRoom = async (bytes: number): Promise<string> => {
+    const disk = `holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes ${bytes}\n`;
+    kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
+    return (await kube.run(status, ['shop'])).stdout;
+  };
+  expect(await withRoom(99)).toContain('10 % of the disk is left for writes at shop-0001-001\n');
+  expect(await withRoom(100)).not.toContain('DiskNearlyFull');
+});
+
+test('a pod that is not ready shows, though the operator has not noticed or does not run', async () => {
+  kube.putCluster();
+  const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s' };
+  const lastState = { terminated: { reason: 'OOMKilled', exitCode: 137 } };
+  kube.putPod('shop-0001-002', { containerStatuses: [{ state: { waiting }, lastState }] });
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toMatch(
+    /^shop is served, but not all members are well: shop-0001-002: CrashLoopBackOff: back-off 5m0s; it ended with OOMKilled \(exit code 137\)\n/,
+  );
+  expect(exitCode).toBe(1);
+});
+
+test('a disk without room shows, whether its pod is ready or not', async () => {
+  kube.putCluster();
+  kube.putPod('shop-0001-001', { conditions: [{ type: 'Ready', status: 'False', message: 'x' }] });
+  const disk = 'holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes 0\n';
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toMatch(
+    /^shop is served, but not all members are well: shop-0001-001: its disk is full/,
+  );
+  expect(exitCode).toBe(1);
+});
+
+test('a slow disk is named with what to do, which is another thing when a majority is slow', async () => {
+  kube.putCluster();
+  const syncsIn = (member: string, role: string, seconds: number): void => {
+    const usual = `holdfast_log_usual_sync_seconds ${seconds}\n`;
+    kube.metrics.set(`shop-0001-${member}-0`, metrics(role, 524288, usual));
+  };
+  syncsIn('001', 'primary', 0.02);
+  syncsIn('002', 'replica', 0.25);
+  const one = await kube.run(status, ['shop']);
+  expect(one.stdout).toMatch(
+    /^shop is served, but the disk is slow at shop-0001-002 \(250 ms for a sync\)\n/,
+  );
+  expect(one.stdout).toContain('kubectl holdfast rebuild -n app shop shop-0001-002\n');
+  expect(one.exitCode).toBe(1);
+  syncsIn('001', 'primary', 0.1);
+  const most = await kube.run(status, ['shop']);
+  expect(most.stdout).toContain('Every write waits for one of these.');
+  expect(most.stdout).not.toContain('rebuild');
+  syncsIn('002', 'replica', 0.002);
+  expect(one.stdout).not.toContain('failover');
+  expect((await kube.run(status, ['shop'])).stdout).toContain('failover -n app shop 0001');
+});
+
+test('-o json has the same for programs; without a name, of all clusters', async () => {
+  kube.putCluster();
+  const one = JSON.parse((await kube.run(status, ['shop'], { output: 'json' })).stdout) as object;
+  expect(one).toMatchObject({ name: 'shop', namespace: 'app', healthy: true, problems: [] });
+  const all = JSON.parse((await kube.run(status, [], { output: 'json' })).stdout) as object;
+  expect(all).toMatchObject({ items: [{ name: 'shop', shards: [{ name: '0001' }] }] });
+});
+
+test('a name that is not there is answered with those that are', async () => {
+  kube.putCluster();
+  const { message, exitCode } = await failure(kube.run(status, ['shp']));
+  expect(message).toBe('there is no MemoryCluster shp in namespace app; there are: shop');
+  expect(exitCode).toBe(3);
+});
+
+test('a right that is missing is named', async () => {
+  const message =
+    'memoryclusters.holdfast.dev is forbidden: User "jane" cannot list resource "memoryclusters" in API group ' +
+    '"holdfast.dev" in the namespace "app"';
+  kube.refuse = () => ({ status: 403, body: { kind: 'Status', reason: 'Forbidden', message } });
+  expect((await failure(kube.run(status, []))).message).toBe(
+    'the right to list memoryclusters.holdfast.dev in namespace app is missing for jane',
+  );
+});
+
+test('without the CRDs it says that Holdfast is not installed', async () => {
+  kube.refuse = () => ({ status: 404, body: {} });
+  for (const operands of [[], ['shop']]) {
+    expect((await failure(kube.run(status, operands))).message).toMatch(
+      /^Holdfast is not installed/,
+    );
+  }
+});
+
+test('a kubeconfig that is not there, or has no such context, is said in words', async () => {
+  const none = await failure(kube.run(status, [], { kubeconfig: `${kube.folder}/none` }));
+  expect(none.message).toMatch(/^there is no kubeconfig: .*\/none does not exist/);
+  const other = await failure(kube.run(status, [], { context: 'prod' }));
+  expect(other.message).toBe('the kubeconfig has no context prod; it has: loaded-context');
+});

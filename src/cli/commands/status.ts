@@ -1,0 +1,114 @@
+/** `holdfast status`: how clusters are, as a tree, and why. */
+import type { KubeObject } from '#kube/object.ts';
+import {
+  clustersIn,
+  findCluster,
+  ifAllowed,
+  type Kube,
+  KUBE_OPTIONS,
+  wantsJson,
+  withKube,
+  writeJson,
+} from '#cli/kube.ts';
+import { figuresOfMembers, podsOf } from '#cli/members.ts';
+import { TERMINAL } from '#cli/paint.ts';
+import { untilInterrupted } from '#cli/terminal.ts';
+import { EXIT, type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
+import { type ClusterPicture, pictureOf } from '#cli/words/cluster.ts';
+import { latestEvents } from '#cli/words/events.ts';
+import { pictureOfPod } from '#cli/words/pods.ts';
+import { treeOf } from '#cli/words/tree.ts';
+
+export const status: Verb = {
+  synopsis: 'status [CLUSTER] [--all-namespaces] [--watch]',
+  help: `status tells how a cluster is, or each of the namespace: first whether it is healthy, then its shards and members,
+what is wrong, what is being done, and what there is to do about it. It ends with 1 when one is not healthy.
+
+  -A, --all-namespaces  clusters of every namespace
+  -w, --watch           again every two seconds, until Ctrl-C
+`,
+  options: {
+    ...KUBE_OPTIONS,
+    'all-namespaces': { type: 'boolean', short: 'A' },
+    watch: { type: 'boolean', short: 'w' },
+  },
+  async run(options, operands) {
+    if (operands.length > 1) throw new UsageError('status takes one cluster, or none for all');
+    const [name] = operands;
+    if (name !== undefined && options['all-namespaces'] === true) {
+      throw new UsageError('--all-namespaces goes without a name');
+    }
+    const asJson = wantsJson(options);
+    if (asJson && options['watch'] === true)
+      throw new UsageError('--watch is for people, not json');
+    await withKube(options, async (kube) => {
+      const all = () => picturesOf(kube, name, options);
+      if (options['watch'] === true) return watch(all, options);
+      const clusters = await all();
+      if (asJson) writeJson(name === undefined ? { items: clusters } : clusters[0]);
+      else if (clusters.length === 0) process.stderr.write(`${nothing(kube, options)}\n`);
+      else process.stdout.write(textOf(clusters, options));
+      if (clusters.some(({ healthy }) => !healthy)) process.exitCode = EXIT.failed;
+    });
+  },
+};
+
+function nothing({ namespace }: Kube, options: GivenOptions): string {
+  return options['all-namespaces'] === true
+    ? 'there is no MemoryCluster'
+    : `there is no MemoryCluster in namespace ${namespace}`;
+}
+
+function textOf(clusters: readonly ClusterPicture[], options: GivenOptions): string {
+  const withNamespace = options['all-namespaces'] === true;
+  const shown = clusters.map((cluster) =>
+    treeOf(cluster, { paint: TERMINAL, nowMs: Date.now(), withNamespace }).join('\n'),
+  );
+  return `${shown.join('\n\n')}\n`;
+}
+
+async function picturesOf(
+  kube: Kube,
+  name: string | undefined,
+  options: GivenOptions,
+): Promise<ClusterPicture[]> {
+  const namespace = options['all-namespaces'] === true ? '' : kube.namespace;
+  const objects =
+    name === undefined ? await clustersIn(kube, namespace) : [await findCluster(kube, name)];
+  const pictures: ClusterPicture[] = [];
+  for (const object of objects) pictures.push(await look(kube, object));
+  return pictures;
+}
+
+/** All that is told of one cluster. */
+export async function look(kube: Kube, object: KubeObject): Promise<ClusterPicture> {
+  const { name, namespace = kube.namespace } = object.metadata;
+  const hidden: string[] = [];
+  const [pods, events] = await Promise.all([
+    podsOf(kube, namespace, name, hidden),
+    ifAllowed('events', hidden, () => kube.client.list('Event', namespace)),
+  ]);
+  return pictureOf({
+    object,
+    pods: pods && new Map([...pods].map(([member, pod]) => [member, pictureOfPod(pod)])),
+    figures: await figuresOfMembers(kube, pods ?? new Map(), hidden),
+    events: latestEvents(events?.items ?? [], name, Date.now()),
+    hidden,
+  });
+}
+
+const PAUSE_MS = 2000;
+
+async function watch(all: () => Promise<ClusterPicture[]>, options: GivenOptions): Promise<void> {
+  const interrupted = untilInterrupted();
+  let before = '';
+  for (;;) {
+    const text = textOf(await all(), options);
+    // a terminal shows one picture, a file has one for each change
+    if (process.stdout.isTTY) process.stdout.write(`\u001b[H\u001b[2J${text}`);
+    else if (text !== before) process.stdout.write(`${text}\n`);
+    before = text;
+    const pause = new Promise<'again'>((resolve) => setTimeout(() => resolve('again'), PAUSE_MS));
+    if ((await Promise.race([pause, interrupted])) === 'interrupted') return;
+  }
+}

@@ -1,0 +1,43 @@
+/** `holdfast top`: what the shards of a cluster have to do. */
+import {
+  findCluster,
+  KUBE_OPTIONS,
+  oneCluster,
+  wantsJson,
+  withKube,
+  writeJson,
+} from '#cli/kube.ts';
+import { figuresOfMembers, podsOf } from '#cli/members.ts';
+import { TERMINAL } from '#cli/paint.ts';
+import { EXIT, type Verb, VerbError } from '#cli/verb.ts';
+import { loadLines, loadOf } from '#cli/words/load.ts';
+
+/** Long enough that a few commands more or less do not show. */
+const BETWEEN_MS = 1000;
+
+export const top: Verb = {
+  synopsis: 'top CLUSTER',
+  help: `top shows for each shard how many commands it runs in a second, its memory, keys and connections, and how long the
+slowest of its disks takes for a sync while somebody writes, from the metrics of its members.
+`,
+  options: KUBE_OPTIONS,
+  async run(options, operands) {
+    const name = oneCluster('top', operands);
+    const asJson = wantsJson(options);
+    await withKube(options, async (kube) => {
+      const cluster = await findCluster(kube, name);
+      const hidden: string[] = [];
+      const pods = await podsOf(kube, kube.namespace, name, hidden);
+      const before = await figuresOfMembers(kube, pods ?? new Map(), hidden);
+      const fromMs = performance.now();
+      if (before.size === 0) {
+        throw new VerbError(hidden.join('\n') || `no member of ${name} runs`, EXIT.unknown);
+      }
+      await new Promise((resolve) => setTimeout(resolve, BETWEEN_MS));
+      const after = await figuresOfMembers(kube, pods ?? new Map(), hidden);
+      const load = loadOf(cluster, before, after, (performance.now() - fromMs) / 1000);
+      if (asJson) writeJson({ shards: load, hidden });
+      else process.stdout.write(`${[...loadLines(load, TERMINAL), ...hidden].join('\n')}\n`);
+    });
+  },
+};

@@ -1,0 +1,51 @@
+/** `holdfast users`: who may do what in a cluster, and whether the passwords are there and in force. */
+import { isNotFound } from '#kube/errors.ts';
+import { stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import {
+  findCluster,
+  type Kube,
+  KUBE_OPTIONS,
+  oneCluster,
+  wantsJson,
+  withKube,
+  writeJson,
+} from '#cli/kube.ts';
+import { TERMINAL } from '#cli/paint.ts';
+import { EXIT, type Verb } from '#cli/verb.ts';
+import { accessOf, accessLines } from '#cli/words/access.ts';
+
+export const users: Verb = {
+  synopsis: 'users CLUSTER',
+  help: `users lists whom a cluster admits, what they may do, whether their password Secrets are there, and whether every member
+has them. It ends with 1 when one of them is not in force as asked for.
+`,
+  options: KUBE_OPTIONS,
+  async run(options, operands) {
+    const name = oneCluster('users', operands);
+    const asJson = wantsJson(options);
+    await withKube(options, async (kube) => {
+      const cluster = await findCluster(kube, name);
+      const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
+      const isOpen = aclName === 'open-access';
+      const access = accessOf({
+        cluster,
+        aclName,
+        acl: isOpen ? null : await aclOf(kube, aclName),
+        users: isOpen ? [] : (await kube.client.list('User', kube.namespace)).items,
+      });
+      if (asJson) writeJson(access);
+      else process.stdout.write(`${accessLines(name, access, TERMINAL).join('\n')}\n`);
+      if (!access.inForce) process.exitCode = EXIT.failed;
+    });
+  },
+};
+
+async function aclOf({ client, namespace }: Kube, name: string): Promise<KubeObject | null> {
+  try {
+    return await client.get('ACL', namespace, name);
+  } catch (error) {
+    if (isNotFound(error)) return null;
+    throw error;
+  }
+}

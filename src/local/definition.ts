@@ -1,0 +1,226 @@
+/**
+ * One cluster, with everything that its manifest refers to looked up: users with the digests of their
+ * passwords, the certificate of `spec.tls.secretName`. What the operator reports as a condition
+ * (a missing Secret, an unknown ACL) is here an error before anything starts.
+ */
+import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
+import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { sha256 } from '#node/acl/sha256.ts';
+import { DEFAULT_USER } from '#node/acl/users.ts';
+import { checkParameters, inactiveParameters } from '#node/config/parameters.ts';
+import { OPEN_ACCESS } from '#api/acl.ts';
+import { inactiveFields } from '#api/inactive.ts';
+import type { MemoryCluster, User } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { UserSetting } from '#admin-client/wire.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import { pairProblem } from '#operator/pki/inspect.ts';
+import { dataResources, logResources } from '#operator/resources/memory.ts';
+import { passwordOddity, passwordProblem } from '#operator/resources/password.ts';
+import { type AclFacts, type AdmittedUser, decideSettings } from '#operator/topology/settings.ts';
+import type { GivenCertificate } from './certificates.ts';
+import { ManifestError, type Manifests } from './manifest/manifest.ts';
+import { defineSnapshots, type SnapshotDefinition, snapshotProblems } from './snapshots.ts';
+
+export interface ClusterDefinition {
+  readonly name: string;
+  readonly namespace: string;
+  readonly spec: MemoryClusterSpec;
+  readonly acl: AclFacts;
+  /** Who can log in, and who cannot. */
+  readonly users: readonly UserSetting[];
+  /** The certificate of spec.tls.secretName; null: one is made. */
+  readonly clientCertificate: GivenCertificate | null;
+  /** The key file of spec.storage.encryption; null: disks are not encrypted. */
+  readonly encryptionKey: string | null;
+  /** Backups that are made when it is ready. */
+  readonly snapshots: readonly SnapshotDefinition[];
+  /** Fields that are set and do nothing yet. */
+  readonly inactive: readonly string[];
+  /** What is valid and hardly meant, in words. */
+  readonly oddities: readonly string[];
+}
+
+/** All clusters of the manifests, in their order. Throws {@link ManifestError}. */
+export function defineClusters(manifests: Manifests): ClusterDefinition[] {
+  const problems: string[] = [];
+  if (manifests.clusters.size === 0) problems.push('the manifests define no MemoryCluster');
+  problems.push(...snapshotProblems(manifests));
+  const definitions = [...manifests.clusters.values()].map((cluster) => {
+    const problem = (field: string, text: string): void => {
+      problems.push(`MemoryCluster/${cluster.metadata.name}: ${field}: ${text}`);
+    };
+    return define(cluster, manifests, problem, problems);
+  });
+  if (problems.length > 0) throw new ManifestError(problems);
+  return definitions;
+}
+
+function define(
+  cluster: MemoryCluster,
+  manifests: Manifests,
+  problem: (field: string, text: string) => void,
+  problems: string[],
+): ClusterDefinition {
+  const { spec, metadata } = cluster;
+  for (const sentence of checkParameters(spec.parameters)) problem('spec.parameters', sentence);
+  for (const resources of [dataResources({ ...spec, nodeType: '' }, {}), logResources(spec)]) {
+    if ('refused' in resources) problem('spec', `${resources.message} [${resources.refused}]`);
+  }
+  if (spec.suspend) problem('spec.suspend', 'a suspended cluster has no members to start');
+  if (spec.restoreFrom !== undefined) {
+    problem('spec.restoreFrom', 'a cluster cannot begin with a backup in local mode yet');
+  }
+  let clientCertificate: GivenCertificate | null = null;
+  if (spec.tlsEnabled && spec.tls.secretName !== '') {
+    clientCertificate = givenCertificate(spec.tls.secretName, manifests, problem);
+  }
+  const acl = aclOf(spec.aclName, manifests, problem, problems);
+  const { users } = decideSettings(acl, null, 0).settings;
+  const snapshots = defineSnapshots(metadata.name, manifests, problems);
+  return {
+    name: metadata.name,
+    namespace: metadata.namespace ?? 'default',
+    spec,
+    acl,
+    users,
+    clientCertificate,
+    encryptionKey: encryptionKeyOf(spec.storage.encryption.secretName, manifests, problem),
+    snapshots,
+    inactive: [
+      ...new Set([...onlyOnKubernetes(spec), ...inactiveFields(spec)]),
+      ...inactiveParameters(spec.parameters),
+      ...snapshots.flatMap(({ name, inactive }) => inactive.map((field) => `${field} of ${name}`)),
+    ],
+    oddities: users.flatMap(({ name }) => odditiesOf(manifests.users.get(name), manifests)),
+  };
+}
+
+/** Fields about backups and deletion that are set, and do nothing here. */
+function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
+  const set = {
+    snapshotName: spec.snapshotName !== '',
+    snapshotRetentionLimit: spec.snapshotRetentionLimit > 0,
+    snapshotWindow: spec.snapshotWindow !== '',
+    finalSnapshotName: spec.finalSnapshotName !== '',
+    deletionProtection: spec.deletionProtection,
+  };
+  return Object.entries(set).flatMap(([field, isSet]) => (isSet ? [field] : []));
+}
+
+/** What came along with the passwords of a user. */
+function odditiesOf(user: User | undefined, { secrets }: Manifests): string[] {
+  const references = user?.spec.authenticationMode.passwords ?? [];
+  return references.flatMap(({ name, key }) => {
+    const password = secrets.get(name)?.data.get(key);
+    const oddity = password === undefined ? null : passwordOddity(password);
+    return oddity === null ? [] : [`Secret ${name}, key ${key}: ${oddity}`];
+  });
+}
+
+function aclOf(
+  aclName: string,
+  manifests: Manifests,
+  problem: (field: string, text: string) => void,
+  problems: string[],
+): AclFacts {
+  if (aclName === OPEN_ACCESS) return { state: 'open' };
+  const acl = manifests.acls.get(aclName);
+  if (acl === undefined) {
+    problem('spec.aclName', `there is no ACL ${aclName} in the manifests [AclNotFound]`);
+    return { state: 'missing', name: aclName, users: [] };
+  }
+  const users: AdmittedUser[] = [];
+  for (const name of acl.spec.userNames) {
+    const user = manifests.users.get(name);
+    // objects in files have no uid
+    if (user !== undefined) {
+      users.push({ name, uid: '', setting: userSetting(user, manifests, problems) });
+    } else if (name !== DEFAULT_USER) {
+      problems.push(`ACL/${aclName}: spec.userNames: there is no User ${name} [UserNotFound]`);
+    }
+  }
+  return { state: 'found', name: aclName, users };
+}
+
+function userSetting(user: User, manifests: Manifests, problems: string[]): UserSetting {
+  const { name } = user.metadata;
+  const { accessString, authenticationMode } = user.spec;
+  const problem = (text: string): void => {
+    problems.push(`User/${name}: ${text}`);
+  };
+  const rules = parseAccessString(accessString, REDIS_CATALOG);
+  if (isAccessError(rules)) problem(`spec.accessString: ${rules.message} [${rules.error}]`);
+  const passwordSha256: string[] = [];
+  for (const reference of authenticationMode.passwords) {
+    const where = `spec.authenticationMode.passwords: Secret ${reference.name}`;
+    const secret = manifests.secrets.get(reference.name);
+    const password = secret?.data.get(reference.key);
+    if (secret === undefined) problem(`${where} is not in the manifests [SecretNotFound]`);
+    else if (password === undefined)
+      problem(`${where} has no key ${reference.key} [SecretKeyMissing]`);
+    else {
+      const wrong = passwordProblem(password);
+      const where = `Secret ${reference.name}, key ${reference.key}`;
+      if (wrong !== null) problem(`${where}: ${wrong} [PasswordLength]`);
+      passwordSha256.push(sha256(password));
+    }
+  }
+  return {
+    name,
+    on: isAccessError(rules) ? false : (rules.on ?? false),
+    passwordSha256,
+    noPassword: authenticationMode.type === 'no-password',
+    accessString,
+  };
+}
+
+function encryptionKeyOf(
+  name: string,
+  manifests: Manifests,
+  problem: (field: string, text: string) => void,
+): string | null {
+  if (name === '') return null;
+  const field = 'spec.storage.encryption.secretName';
+  const secret = manifests.secrets.get(name);
+  const content = secret?.data.get(ENCRYPTION_KEY);
+  if (content === undefined) {
+    const what =
+      secret === undefined
+        ? 'is not in the manifests [SecretNotFound]'
+        : `has no ${ENCRYPTION_KEY} [SecretInvalid]`;
+    problem(field, `Secret ${name} ${what}`);
+    return null;
+  }
+  const text = new TextDecoder().decode(content);
+  const wrong = encryptionKeyProblem(text);
+  if (wrong !== null) {
+    problem(field, `Secret ${name}, key ${ENCRYPTION_KEY}: ${wrong} [SecretInvalid]`);
+  }
+  return text;
+}
+
+function givenCertificate(
+  name: string,
+  manifests: Manifests,
+  problem: (field: string, text: string) => void,
+): GivenCertificate | null {
+  const secret = manifests.secrets.get(name);
+  const pem = (key: string): string => {
+    const content = secret?.data.get(key);
+    if (content === undefined) {
+      const what = secret === undefined ? 'is not in the manifests' : `has no ${key}`;
+      problem('spec.tls.secretName', `Secret ${name} ${what}`);
+    }
+    return new TextDecoder().decode(content);
+  };
+  if (secret === undefined) {
+    pem('tls.crt');
+    return null;
+  }
+  const given = { certificate: pem('tls.crt'), key: pem('tls.key'), ca: pem('ca.crt') };
+  const isWhole = !Object.values(given).includes('');
+  const wrong = isWhole ? pairProblem(given, given.ca) : null;
+  if (wrong !== null) problem('spec.tls.secretName', `Secret ${name}: ${wrong} [SecretInvalid]`);
+  return given;
+}

@@ -1,0 +1,42 @@
+/** What a running cluster takes of a changed manifest, and what it says. */
+import { expect, test } from 'vitest';
+import { type ClusterDefinition, defineClusters } from './definition.ts';
+import { liveChange } from './live-change.ts';
+import { parseManifests } from './manifest/manifest.ts';
+
+function shop(spec: object): ClusterDefinition {
+  const apiVersion = 'holdfast.dev/v1alpha1';
+  const items = [
+    { apiVersion, kind: 'MemoryCluster', metadata: { name: 'shop' }, spec },
+    { apiVersion, kind: 'ACL', metadata: { name: 'staff' }, spec: { userNames: ['default'] } },
+  ];
+  return defineClusters(parseManifests('test', JSON.stringify({ kind: 'List', items })))[0];
+}
+
+test.for([
+  ['numShards', { numShards: 2 }],
+  ['numReplicasPerShard', { numReplicasPerShard: 2 }],
+  ['transactionLog.copies', { transactionLog: { copies: 5 } }],
+  ['storage.reclaimPolicy', { storage: { reclaimPolicy: 'Delete' } }],
+  ['parameters.timeout', { parameters: { timeout: '60' } }],
+  ['aclName, users', { aclName: 'staff' }],
+] as const)('%s: followed, while what needs a new start stays', ([fields, spec]) => {
+  expect(liveChange(shop({}), shop({ ...spec, durability: 'async' }))).toEqual({
+    definition: shop(spec),
+    lines: [`follows its manifest: ${fields}`, 'needs a new start for: durability'],
+  });
+});
+
+test('a plain Redis gets no more shards before a new start', () => {
+  const plain = shop({ clusterMode: false });
+  const { definition, lines } = liveChange(plain, shop({ numShards: 2 }));
+  expect(definition).toEqual(plain);
+  expect(lines.join()).toMatch(/^needs a new start for: .*numShards/);
+});
+
+test('a manifest that has lost its aclName lets nobody in, and changes nothing', () => {
+  const closed = shop({ aclName: 'staff', numShards: 3 });
+  const { definition, lines } = liveChange(closed, shop({}));
+  expect(definition).toBe(closed);
+  expect(lines.join()).toContain('without the ACL staff, needs a new start');
+});

@@ -1,0 +1,285 @@
+/**
+ * Manifest files for local mode: the same YAML that `kubectl apply` takes, judged by the same schema and
+ * rules as the API server and the operator use. Kinds that local mode has no use for are an error, not
+ * silently skipped: whoever wrote them expects something of them.
+ */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  type Acl,
+  API_VERSION,
+  isKind,
+  type MemoryCluster,
+  type Snapshot,
+  type User,
+} from '#api/kinds.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import { manifestText } from './text.ts';
+import { type ManifestDocument, manifestDocuments } from './yaml.ts';
+import { oddLines } from './lookalike-characters.ts';
+
+export interface Secret {
+  readonly name: string;
+  /** Decoded. */
+  readonly data: ReadonlyMap<string, Uint8Array>;
+}
+
+/** Everything that was read, by name. One namespace: local mode has no other. */
+export interface Manifests {
+  readonly clusters: ReadonlyMap<string, MemoryCluster>;
+  readonly users: ReadonlyMap<string, User>;
+  readonly acls: ReadonlyMap<string, Acl>;
+  readonly snapshots: ReadonlyMap<string, Snapshot>;
+  readonly secrets: ReadonlyMap<string, Secret>;
+}
+
+/** All that is wrong with the manifests, one line each. */
+export class ManifestError extends Error {
+  override readonly name = 'ManifestError';
+  readonly code = 'MANIFEST_INVALID';
+  readonly problems: readonly string[];
+
+  constructor(problems: readonly string[]) {
+    super(problems.join('\n'));
+    this.problems = problems;
+  }
+}
+
+/** Where an object was read. */
+interface Source {
+  readonly file: string;
+  readonly document: ManifestDocument;
+  /** Of an item of a List: its place in the document. */
+  readonly prefix: string;
+}
+
+/** Reads and judges the files. Throws {@link ManifestError} with everything wrong in any of them. */
+export function loadManifests(paths: readonly string[]): Manifests {
+  return judgeManifests(readManifestFiles(paths));
+}
+
+/** What is in a file, or why it cannot be read. */
+export type ManifestFile =
+  | { readonly file: string; readonly bytes: Uint8Array }
+  | { readonly problem: string };
+
+export function readManifestFiles(paths: readonly string[]): readonly ManifestFile[] {
+  return paths.flatMap((path): readonly ManifestFile[] => {
+    try {
+      if (path === '-') return [{ file: 'stdin', bytes: readFileSync(0) }];
+      return filesAt(path).map((file) => ({ file, bytes: readFileSync(file) }));
+    } catch (error) {
+      return [{ problem: failureAt(path, error) }];
+    }
+  });
+}
+
+/** As {@link loadManifests}, of files that were read. */
+export function judgeManifests(files: readonly ManifestFile[]): Manifests {
+  const collector = new Collector();
+  for (const read of files) {
+    if ('problem' in read) {
+      collector.problem(read.problem);
+      continue;
+    }
+    try {
+      readDocuments(read.file, read.bytes, collector);
+    } catch (error) {
+      collector.problem(failureAt(read.file, error));
+    }
+  }
+  return collector.finish();
+}
+
+function failureAt(path: string, error: unknown): string {
+  return `${path}: ${error instanceof Error ? error.message : String(error)}`;
+}
+
+/** Of a folder its manifests, as for `kubectl apply -f`. */
+function filesAt(path: string): string[] {
+  if (!statSync(path).isDirectory()) return [path];
+  // `.#name` is the lock that Emacs keeps beside a file while it is edited
+  const names = readdirSync(path).filter((name) => /^(?!\.#).*\.(?:json|ya?ml)$/.test(name));
+  return names.sort().map((name) => join(path, name));
+}
+
+/** As {@link loadManifests}, of one text; `file` is what errors call it. */
+export function parseManifests(file: string, content: string | Uint8Array): Manifests {
+  const collector = new Collector();
+  const bytes = typeof content === 'string' ? new TextEncoder().encode(content) : content;
+  readDocuments(file, bytes, collector);
+  return collector.finish();
+}
+
+function readDocuments(file: string, bytes: Uint8Array, collector: Collector): void {
+  const read = manifestText(bytes);
+  if ('problem' in read) {
+    collector.problem(`${file}:${read.line}: ${read.problem}`);
+    return;
+  }
+  const before = collector.problemCount;
+  for (const document of manifestDocuments(read.text)) {
+    if ('problem' in document) collector.problem(`${file}:${document.line}: ${document.problem}`);
+    else collector.add(document.value, { file, document, prefix: '' });
+  }
+  if (collector.problemCount === before) return;
+  const causes = oddLines(read.text).map(
+    ({ line, advice }) => `${file}:${line}: the line ${advice}`,
+  );
+  collector.explain(before, causes);
+}
+
+class Collector {
+  readonly #problems: string[] = [];
+  /** Where an object was defined. */
+  readonly #seen = new Map<string, string>();
+  readonly #clusters = new Map<string, MemoryCluster>();
+  readonly #users = new Map<string, User>();
+  readonly #acls = new Map<string, Acl>();
+  readonly #snapshots = new Map<string, Snapshot>();
+  readonly #secrets = new Map<string, Secret>();
+
+  problem(text: string): void {
+    this.#problems.push(text);
+  }
+
+  /** Puts likely causes before the problems from the `at`th on. */
+  explain(at: number, causes: readonly string[]): void {
+    this.#problems.splice(at, 0, ...causes);
+  }
+
+  get problemCount(): number {
+    return this.#problems.length;
+  }
+
+  add(value: unknown, source: Source): void {
+    const where = placeOf(source, '');
+    if (!isRecord(value) || typeof value['kind'] !== 'string') {
+      this.problem(`${where}: not a Kubernetes object: it has no kind`);
+      return;
+    }
+    const { kind, apiVersion, metadata, items } = value;
+    if (kind === 'List' && Array.isArray(items)) {
+      for (const [at, item] of items.entries()) {
+        this.add(item, { ...source, prefix: `${source.prefix}items[${at}].` });
+      }
+      return;
+    }
+    const name = isRecord(metadata) ? metadata['name'] : undefined;
+    if (typeof name !== 'string') {
+      this.problem(`${where}: ${kind}: metadata.name must be given`);
+      return;
+    }
+    const what = `${kind}/${name}`;
+    const earlier = this.#seen.get(what);
+    if (earlier !== undefined) {
+      this.problem(`${where}: ${what} is defined already in ${earlier}`);
+      return;
+    }
+    this.#seen.set(what, where);
+    const report = (field: string, text: string): void => {
+      this.problem(`${placeOf(source, field)}: ${what}: ${text}`);
+    };
+    // the claim of a volume for backups is a folder here
+    if (kind === 'PersistentVolumeClaim' && apiVersion === 'v1') return;
+    if (kind === 'Secret' && apiVersion === 'v1') this.#addSecret(name, value, report);
+    else if (apiVersion === API_VERSION && isKind(kind)) this.#addOurs(kind, value, source, report);
+    else report('', `local mode does not know ${kind} of ${String(apiVersion)}`);
+  }
+
+  #addOurs(
+    kind: 'MemoryCluster' | 'User' | 'ACL' | 'Snapshot',
+    value: unknown,
+    source: Source,
+    report: Report,
+  ): void {
+    const parsed = parseManifest(kind, value);
+    if (!parsed.ok) {
+      for (const { field, value: found, rule, message } of parsed.errors) {
+        const unquoted = isUnquoted(found, message) ? typedAt(source, field) : null;
+        const shown = found === undefined ? '' : ` (is ${unquoted ?? show(found)})`;
+        const advice = unquoted === null ? '' : `: write "${unquoted}"`;
+        report(field, `${field} ${message}${shown}${advice} [${rule}]`);
+      }
+      return;
+    }
+    const object = parsed.value;
+    const { name } = object.metadata;
+    if (object.kind === 'MemoryCluster') this.#clusters.set(name, object);
+    else if (object.kind === 'User') this.#users.set(name, object);
+    else if (object.kind === 'ACL') this.#acls.set(name, object);
+    else this.#snapshots.set(name, object);
+  }
+
+  #addSecret(name: string, value: Record<string, unknown>, report: Report): void {
+    const data = new Map<string, Uint8Array>();
+    for (const [field, encoding] of [
+      ['data', 'base64'],
+      ['stringData', 'utf8'],
+    ] as const) {
+      const entries = value[field] ?? {};
+      if (!isRecord(entries)) {
+        report(field, `${field} must be a map [type]`);
+        continue;
+      }
+      for (const [key, text] of Object.entries(entries)) {
+        const path = `${field}.${key}`;
+        // the value may be a password: it is not repeated
+        if (typeof text !== 'string') {
+          report(path, `${path} must be a string: write it in quotes [type]`);
+        } else if (encoding === 'base64' && !isBase64(text)) {
+          report(path, `${path} must be base64; plain text belongs in stringData [format]`);
+        } else {
+          data.set(key, Buffer.from(text, encoding));
+        }
+      }
+    }
+    this.#secrets.set(name, { name, data });
+  }
+
+  finish(): Manifests {
+    if (this.#problems.length > 0) throw new ManifestError(this.#problems);
+    return {
+      clusters: this.#clusters,
+      users: this.#users,
+      acls: this.#acls,
+      snapshots: this.#snapshots,
+      secrets: this.#secrets,
+    };
+  }
+}
+
+/** Tells about a field of an object. */
+type Report = (field: string, text: string) => void;
+
+/** The file and line of a field of the object that was read there. */
+function placeOf({ file, document, prefix }: Source, field: string): string {
+  return `${file}:${document.lineOf(prefix + field)}`;
+}
+
+/** The scalar of a field as it was typed: 7.0, which as a number is 7. */
+function typedAt({ document, prefix }: Source, field: string): string | null {
+  return document.typed(prefix + field);
+}
+
+/** Was a string meant that YAML takes for something else, such as 7.2 or yes? */
+function isUnquoted(found: unknown, message: string): boolean {
+  return (
+    message === 'must be a string' && (typeof found === 'number' || typeof found === 'boolean')
+  );
+}
+
+function isBase64(text: string): boolean {
+  return /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(
+    text.replaceAll(/\s/g, ''),
+  );
+}
+
+function show(value: unknown): string {
+  const text = JSON.stringify(value);
+  return text.length > 80 ? `${text.slice(0, 77)}…` : text;
+}
+
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,80 @@
+/** Manifests as editors save them, look by look. */
+import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { defineClusters } from '#local/definition.ts';
+import { canWatch, ManifestWatch } from './watch.ts';
+import { loadManifests } from './manifest.ts';
+
+const HEAD = 'apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}\n';
+const manifest = (numShards: number) => `${HEAD}spec:\n  numShards: ${numShards}\n`;
+
+let folder: string;
+let file: string;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-watch-'));
+  file = join(folder, 'shop.yaml');
+  writeFileSync(file, manifest(2));
+});
+
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function watching(path: string): ManifestWatch {
+  return new ManifestWatch([path], defineClusters(loadManifests([path])));
+}
+
+/** The shards, or the problems, that three looks tell of. */
+function news(watch: ManifestWatch): readonly (number | string)[] {
+  const told = [watch.look(), watch.look(), watch.look()].filter((saved) => saved !== null);
+  return told.map((saved) =>
+    'problems' in saved ? saved.problems.join() : saved.definitions[0].spec.numShards,
+  );
+}
+
+test('each file that is renamed over it is told once, and a comment is no news', () => {
+  const watch = watching(file);
+  for (const numShards of [3, 2]) {
+    writeFileSync(`${file}~`, manifest(numShards));
+    renameSync(`${file}~`, file);
+    expect(news(watch)).toEqual([numShards]);
+  }
+  writeFileSync(file, `${manifest(2)}# enough\n`);
+  expect(news(watch)).toEqual([]);
+});
+
+test('a file that is being written does not count, though its beginning is valid', () => {
+  const watch = watching(file);
+  writeFileSync(file, manifest(12).slice(0, -2));
+  expect(watch.look()).toBeNull();
+  writeFileSync(file, manifest(12));
+  expect(news(watch)).toEqual([12]);
+});
+
+test.for([
+  ['deleted', null, 'no such file'],
+  ['empty', '', 'define no MemoryCluster'],
+  ['cut off', HEAD.slice(0, -4), 'shop.yaml:3'],
+  ['invalid', manifest(0), 'spec.numShards must be at least 1'],
+] as const)('a file that is %s is told once, and again when it is mended', ([, text, words]) => {
+  const watch = watching(file);
+  if (text === null) rmSync(file);
+  else writeFileSync(file, text);
+  expect(news(watch)).toEqual([expect.stringContaining(words)]);
+  writeFileSync(file, manifest(2));
+  expect(news(watch)).toEqual([2]);
+});
+
+test('in a folder new files count, and the lock of an editor does not', () => {
+  const watch = watching(folder);
+  symlinkSync('somebody@somewhere.1', join(folder, '.#shop.yaml'));
+  rmSync(file);
+  writeFileSync(join(folder, 'other.yaml'), manifest(3));
+  expect(news(watch)).toEqual([3]);
+});
+
+test('what can be read only once is not watched', () => {
+  expect(canWatch([file, folder])).toBe(true);
+  expect(canWatch([file, '-'])).toBe(false);
+});

@@ -1,0 +1,132 @@
+/**
+ * The command line of one member: the options that the operator would render for its pod, with the paths
+ * and ports of this machine put over them.
+ */
+import { fileURLToPath } from 'node:url';
+import { invariant } from '#base/invariant.ts';
+import type { Options } from '#node/config/options.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import { nodeOptions } from '#operator/resources/member.ts';
+import {
+  dataResources,
+  logOldSpaceMib,
+  logResources,
+  planMemory,
+  smallestStorageBytes,
+  v8Options,
+} from '#operator/resources/memory.ts';
+import { nodeArguments } from '#operator/resources/node-arguments.ts';
+import type { Member } from '#operator/topology/members.ts';
+import type { ClusterDefinition } from './definition.ts';
+import type { ClusterFiles } from './files.ts';
+import { LOOPBACK, type MemberPorts } from './ports.ts';
+import { EXIT_WITH_PARENT, NODE_MAIN } from './programs.ts';
+
+/** Spares a member most of the time it takes to start: programs are compiled once, not by every process. */
+const COMPILE_CACHE =
+  process.env['NODE_COMPILE_CACHE'] ??
+  fileURLToPath(new URL('../../node_modules/.cache/holdfast', import.meta.url));
+/** As in the image: freed memory goes back to the system, and the arena has huge pages; the Dockerfile says why. */
+const MALLOC = {
+  GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
+  MALLOC_MMAP_THRESHOLD_: '1048576',
+  MALLOC_TRIM_THRESHOLD_: '16777216',
+};
+
+/**
+ * Here all members are stopped at once: nobody is left to hand over to, and no client needs to be sent
+ * elsewhere.
+ */
+const QUICK_FAREWELL: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
+
+export interface MemberCommand {
+  readonly command: string;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** @param extra options beyond what the manifest says, for tests and benchmarks. */
+export function memberCommand(
+  definition: ClusterDefinition,
+  member: Member & { readonly ports: MemberPorts },
+  files: ClusterFiles,
+  extra: Partial<Options>,
+): MemberCommand {
+  const { name, namespace, spec } = definition;
+  const paths = files.member(member.name);
+  const { maxmemoryBytes, oldSpaceMib, resources } = memoryOf(definition, member);
+  const asPod = nodeOptions(
+    {
+      name,
+      namespace,
+      spec,
+      clusterDomain: 'cluster.local',
+      uid: '',
+      operatorNamespace: '',
+      userId: null,
+    },
+    {
+      member,
+      image: '',
+      zone: '',
+      zoneSpread: 'Disabled',
+      claimGeneration: 1,
+      resources,
+      maxmemoryBytes,
+      oldSpaceMib,
+    },
+  );
+  const here: Partial<Options> = {
+    dataDir: paths.data,
+    clientHost: LOOPBACK,
+    clientPort: member.ports.client,
+    peerHost: LOOPBACK,
+    peerPort: member.ports.peer,
+    pulsePort: member.ports.pulse,
+    sentinelPort: spec.numShards === 1 ? member.ports.sentinel : 0,
+    metricsHost: LOOPBACK,
+    metricsPort: member.ports.metrics,
+    adminHost: LOOPBACK,
+    adminPort: member.ports.admin,
+    advertiseHost: LOOPBACK,
+    ...QUICK_FAREWELL,
+    peerTlsDir: paths.peerTls,
+    ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
+    ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),
+  };
+  const options = nodeArguments({ ...asPod, ...here, ...extra });
+  return {
+    command: process.execPath,
+    args: [
+      ...v8Options(member.kind, oldSpaceMib),
+      '--import',
+      EXIT_WITH_PARENT,
+      NODE_MAIN,
+      ...options,
+    ],
+    env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...MALLOC },
+  };
+}
+
+/** Room for keys in each data member, in bytes. */
+export function keyMemoryBytes(definition: ClusterDefinition): number {
+  return dataMemoryOf(definition).maxmemoryBytes;
+}
+
+function memoryOf(definition: ClusterDefinition, member: Member) {
+  const data = dataMemoryOf(definition);
+  if (member.kind === 'data') return data;
+  const resources = logResources(definition.spec);
+  invariant(!('refused' in resources), 'the definition was judged before');
+  const oldSpaceMib = logOldSpaceMib(parseQuantity(resources.limits.memory) ?? 0);
+  return { maxmemoryBytes: data.maxmemoryBytes, oldSpaceMib, resources };
+}
+
+/** As in a pod. `nodeType` names a row of a table that only the chart has: here it is left out. */
+function dataMemoryOf({ spec }: ClusterDefinition) {
+  const resources = dataResources({ ...spec, nodeType: '' }, {});
+  invariant(!('refused' in resources), 'the definition was judged before');
+  const limitBytes = parseQuantity(resources.limits.memory) ?? 0;
+  const { maxmemoryBytes, oldSpaceMib } = planMemory(limitBytes, smallestStorageBytes(spec));
+  return { maxmemoryBytes, oldSpaceMib, resources };
+}

@@ -1,0 +1,165 @@
+/**
+ * The members of a local cluster as processes, each with the client that asks it: what a kubelet and the volumes are
+ * elsewhere.
+ */
+import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { OPTIONS, type Options } from '#node/config/options.ts';
+import { NodeClient } from '#admin-client/client.ts';
+import { type Member, parseMemberName } from '#operator/topology/members.ts';
+import type { ClusterCertificates } from './certificates.ts';
+import type { ClusterDefinition } from './definition.ts';
+import type { ClusterFiles } from './files.ts';
+import { LivenessProbe } from './liveness.ts';
+import { memberCommand } from './member-arguments.ts';
+import { LOOPBACK, type MemberPorts } from './ports.ts';
+import { readRecord, wasFormed } from './records.ts';
+import { type ProcessEvent, SupervisedProcess } from './supervisor.ts';
+
+/** Written by a node at its first start, before anything else. */
+const IDENTITY_FILE = 'identity.json';
+
+/** The member's data directory is there and was used before. */
+export function hasDisk(files: ClusterFiles, member: string): boolean {
+  return existsSync(join(files.member(member).data, IDENTITY_FILE));
+}
+
+/** A member and where it listens. */
+export interface LocalMember extends Member {
+  readonly ports: MemberPorts;
+  readonly logFile: string;
+}
+
+export interface RunningMember {
+  readonly member: LocalMember;
+  readonly process: SupervisedProcess;
+  readonly client: NodeClient;
+  readonly liveness: LivenessProbe;
+}
+
+export interface ProcessesOptions {
+  readonly definition: ClusterDefinition;
+  readonly files: ClusterFiles;
+  readonly clusterId: string;
+  readonly nodeOptions: Partial<Options>;
+  readonly onEvent: (event: ProcessEvent) => void;
+}
+
+export class Processes {
+  #options: ProcessesOptions;
+  readonly #running = new Map<string, RunningMember>();
+  /** By member, the process that was last seen to have an identity on its disk. */
+  readonly #seen = new Map<string, number>();
+
+  constructor(options: ProcessesOptions) {
+    this.#options = options;
+  }
+
+  /** For members that are started or dismissed from now on. */
+  follow(definition: ClusterDefinition): void {
+    this.#options = { ...this.#options, definition };
+  }
+
+  /** By name. */
+  get all(): ReadonlyMap<string, RunningMember> {
+    return this.#running;
+  }
+
+  start(
+    { name, shard, kind, ordinal }: Member,
+    ports: MemberPorts,
+    { operator, peerCa }: ClusterCertificates,
+  ): void {
+    const { definition, files, clusterId, nodeOptions, onEvent } = this.#options;
+    const logFile = files.member(name).log;
+    const member = { name, shard, kind, ordinal, ports, logFile };
+    const command = memberCommand(definition, member, files, nodeOptions);
+    const process = new SupervisedProcess({ name, ...command, logFile, onEvent });
+    const client = new NodeClient({
+      host: LOOPBACK,
+      port: ports.admin,
+      clusterId,
+      tls: { cert: operator.certificate, key: operator.key, ca: peerCa },
+    });
+    const liveness = new LivenessProbe({
+      process,
+      port: ports.metrics,
+      silenceMs: nodeOptions.livenessSilenceMs ?? Number(OPTIONS.livenessSilenceMs.default),
+      onKill: () => onEvent({ type: 'stuck', name }),
+    });
+    this.#running.set(name, { member, process, client, liveness });
+    process.start();
+  }
+
+  /** Ends a member that has left, and takes its data away, or aside; where that is then, '' for nowhere. */
+  async dismiss(name: string): Promise<string> {
+    const running = this.#running.get(name);
+    running?.liveness.stop();
+    await running?.process.stop();
+    running?.client.close();
+    this.#running.delete(name);
+    this.#seen.delete(name);
+    const { definition, files } = this.#options;
+    const { data } = files.member(name);
+    // A disk whose shard lost its record may hold all that is left of it.
+    const isLost =
+      wasFormed(files, name) && readRecord(files, parseMemberName(name)?.shard ?? '') === undefined;
+    const isKept = definition.spec.storage.reclaimPolicy === 'Retain' || isLost;
+    if (isKept && existsSync(data)) return setAside(data);
+    if (!isKept) removeMember(files.member(name));
+    return '';
+  }
+
+  /**
+   * A process goes on in a directory that was deleted, and would find out at a bad moment: names of those ended. What
+   * it has written there since, or the deletion has left, would keep the next from beginning anew.
+   */
+  endThoseWithoutDisk(): readonly string[] {
+    const gone: string[] = [];
+    for (const [name, { process }] of this.#running) {
+      const hasIdentity = hasDisk(this.#options.files, name);
+      const { pid } = process;
+      if (pid === null || this.#seen.get(name) !== pid) {
+        if (pid !== null && hasIdentity) this.#seen.set(name, pid);
+      } else if (!hasIdentity && process.kill('SIGKILL')) {
+        this.#seen.delete(name);
+        const { data } = this.#options.files.member(name);
+        if (existsSync(data)) setAside(data);
+        gone.push(name);
+      }
+    }
+    return gone;
+  }
+
+  async stop(): Promise<void> {
+    for (const { liveness } of this.#running.values()) liveness.stop();
+    await Promise.all([...this.#running.values()].map(({ process }) => process.stop()));
+  }
+
+  close(): void {
+    for (const { client } of this.#running.values()) client.close();
+  }
+}
+
+/** Removes what Holdfast keeps for a member. Other files, and data that was set aside earlier, stay in its folder. */
+function removeMember({
+  home,
+  data,
+  log,
+  clientTls,
+  peerTls,
+}: ReturnType<ClusterFiles['member']>): void {
+  for (const path of [data, log, clientTls, peerTls])
+    rmSync(path, { recursive: true, force: true });
+  for (const folder of [dirname(peerTls), home]) {
+    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
+  }
+}
+
+/** Gives the folder another name, which it returns. */
+function setAside(data: string): string {
+  let number = 1;
+  while (existsSync(`${data}.${number}`)) number++;
+  renameSync(data, `${data}.${number}`);
+  return `${data}.${number}`;
+}

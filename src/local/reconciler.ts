@@ -1,0 +1,485 @@
+/**
+ * What the operator does for a cluster, on this machine: asks all members, lets `#operator/topology` decide what each
+ * shard needs, and does the next of it. Members are started and stopped by their owner.
+ */
+import { join } from 'node:path';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { unreachable } from '#base/invariant.ts';
+import { effectiveParameters } from '#node/config/parameters.ts';
+import type { NodeClient } from '#admin-client/client.ts';
+import { NodeClientError } from '#admin-client/errors.ts';
+import { surveySlots } from '#admin-client/slot-survey.ts';
+import type { PeerHint, Settings } from '#admin-client/wire.ts';
+import { countSlots } from '#operator/topology/balance.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
+import { commonSeed, type FormationStep } from '#operator/topology/formation.ts';
+import { viewShards } from '#operator/topology/initial-slots.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { ownersOf, planResharding } from '#operator/topology/resharding.ts';
+import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import {
+  departedMembers,
+  isReshaping,
+  primaryOf,
+  type SeenMember,
+  type ShardView,
+  viewShard,
+} from '#operator/topology/shard.ts';
+import type { PlannedShard } from '#operator/topology/shards.ts';
+import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
+import type { ClusterDefinition } from './definition.ts';
+import { type ClusterFiles, createFile } from './files.ts';
+import { LOOPBACK } from './ports.ts';
+import type { LocalMember } from './processes.ts';
+import { markShard, readRecord } from './records.ts';
+import { describeLoss, Recovery } from './recovery.ts';
+import { type Roster, rosterFor } from './member-list.ts';
+import type { LiveState } from './state.ts';
+
+export interface ReconciledMember {
+  readonly member: LocalMember;
+  readonly client: NodeClient;
+}
+
+export type ReconcilerEvent =
+  | { readonly type: 'formed'; readonly shard: string }
+  /**
+   * A member with an empty disk is let in step by step, until it votes and `removed` is the memberId whose place it
+   * took; one that is not wanted any more has `left`.
+   */
+  | {
+      readonly type: 'membership';
+      readonly member: string;
+      readonly change: 'joined' | 'learns' | 'votes' | 'removed' | 'left' | 'set-aside';
+      readonly memberId: string;
+    }
+  /** A member could not open its data, which it now keeps in the folder `keptIn`. */
+  | {
+      readonly type: 'damaged';
+      readonly member: string;
+      readonly code: string;
+      readonly keptIn: string;
+    }
+  /** Slots that have yet to go to other shards; 0: all are where they should be. */
+  | { readonly type: 'resharding'; readonly slotsToGo: number }
+  /** Of a shard that lost its majority, and what came of an order to go on. */
+  | { readonly type: 'recovery'; readonly message: string }
+  /** The shard has no slots any more, and goes. */
+  | { readonly type: 'retired'; readonly shard: string };
+
+export interface ReconcilerOptions {
+  readonly definition: ClusterDefinition;
+  readonly files: ClusterFiles;
+  readonly state: LiveState;
+  /** By name; filled by the owner. */
+  readonly members: ReadonlyMap<string, ReconciledMember>;
+  /** The host by which member `from` finds another, `to`. */
+  readonly hostFor: (from: string, to: string) => string;
+  /** Shards begin with the content of a backup, which somebody brings to their members. */
+  readonly beginsWithSeed: boolean;
+  readonly onEvent: (event: ReconcilerEvent) => void;
+}
+
+/** What a look at all members has found. */
+export interface Look {
+  readonly roster: Roster;
+  readonly shards: readonly ShardView[];
+  /** Who is to run. */
+  readonly members: readonly Member[];
+  /** Who has left, and of whom there still is something. */
+  readonly departed: readonly Member[];
+  /** Why the cluster does not get the shards that it is asked for, until a person does something; '' when it does. */
+  readonly refused: string;
+}
+
+/** What is still to be done, in words. */
+export interface Progress {
+  /** Until then not all slots are served as they should be. */
+  readonly missing: readonly string[];
+  /** Meanwhile the cluster serves. */
+  readonly changing: readonly string[];
+}
+
+type BlockedStep = Extract<FormationStep, { step: 'blocked' }>;
+
+/** Only a person can go on. */
+export class BlockedError extends Error {
+  override readonly name = 'BlockedError';
+  readonly reason: BlockedStep['reason'];
+
+  constructor({ reason, message }: BlockedStep) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
+const CHANGES = { 'add-learner': 'learns', promote: 'votes', remove: 'removed' } as const;
+
+export class Reconciler {
+  #options: ReconcilerOptions;
+  /** memberIds that members of a name were last seen with. */
+  readonly #memberIds = new Map<string, string>();
+  /** What each memberId was told of the others. */
+  readonly #introduced = new Map<string, string>();
+  /** What each shard owned when its primary was last seen. */
+  readonly #before = new Map<string, readonly string[]>();
+  readonly #recovery: Recovery;
+  /** As last told. */
+  #slotsToGo = 0;
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+    const { definition, files, onEvent } = options;
+    this.#recovery = new Recovery({
+      cluster: definition.name,
+      files,
+      client: (name) => this.#client(name),
+      tell: (message) => onEvent({ type: 'recovery', message }),
+    });
+  }
+
+  /** Not between a {@link look} and its {@link advance}. */
+  follow(definition: ClusterDefinition): void {
+    this.#options = { ...this.#options, definition };
+  }
+
+  /** What the members of a shard say; of all shards when none is named. */
+  async observe(shard?: string): Promise<SeenMember[]> {
+    const members = [...this.#options.members.values()];
+    return await Promise.all(
+      members
+        .filter(({ member }) => shard === undefined || member.shard === shard)
+        .map(async ({ member, client }) => {
+          const status = await client.status().catch((error: unknown) => {
+            if (error instanceof NodeClientError) return null;
+            throw error;
+          });
+          if (status?.formed === true && !status.damage)
+            this.#memberIds.set(member.name, status.memberId);
+          return { ...member, status, host: LOOPBACK, peerPort: member.ports.peer };
+        }),
+    );
+  }
+
+  /** Asks everybody, and changes nothing. */
+  async look(): Promise<Look> {
+    const { definition, files, state } = this.#options;
+    const running = await this.observe();
+    const seen = new Map(running.map((member) => [member.name, member]));
+    const hindrance = hiddenKeys(running);
+    const roster = rosterFor(definition, files, {
+      running,
+      statusOf: (name) => seen.get(name)?.status ?? null,
+      going: state.now.leaving ?? [],
+      hindrance,
+    });
+    const members = roster.members.map((member): SeenMember => {
+      const known = seen.get(member.name);
+      const { status = null, peerPort = 0 } = known ?? {};
+      return { ...member, status, host: LOOPBACK, peerPort };
+    });
+    const shards = this.#view(roster.shards, members);
+    const departed = departedMembers(roster.members, shards, (shard) => roster.formed.has(shard));
+    const { refusal } = roster;
+    const isFinal = refusal?.reason === 'DataTooLarge' || hindrance !== '';
+    return {
+      roster,
+      shards,
+      refused: isFinal ? (refusal?.message ?? '') : '',
+      members: roster.members.filter((member) => !departed.includes(member)),
+      departed,
+    };
+  }
+
+  /** One step for each shard. Throws {@link BlockedError} when the other shards have had theirs. */
+  async advance({ roster, shards, refused }: Look): Promise<Progress> {
+    const settings = this.#settingsOf(shards);
+    const isWhole = hasAllSlots(shards);
+    for (const { name, primary } of shards) {
+      if (primary !== undefined) this.#before.set(name, primary.status.slots);
+    }
+    if (isWhole) this.#remember(shards);
+    await this.#recovery.advance(shards, this.#ownedBefore);
+    const missing: string[] = [];
+    const changing: string[] = [];
+    await Promise.all(
+      shards.map(async (shard) => {
+        const why = await this.#advance(shard, settings);
+        if (why === null) return;
+        const serves = isWhole && servesMeanwhile(shard, settings);
+        (serves ? changing : missing).push(`${shard.name} ${why}`);
+      }),
+    );
+    for (const { formation } of shards) {
+      if (formation.step === 'blocked') throw new BlockedError(formation);
+    }
+    if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
+    changing.push(...(await this.#reshard(shards, settings)));
+    if (roster.refusal !== null && refused === '') changing.push(roster.refusal.message);
+    return { missing, changing };
+  }
+
+  /** From the first time on that all slots are served, they can be anywhere. */
+  #remember(shards: readonly ShardView[]): void {
+    const { state } = this.#options;
+    const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
+    const { served = false, leaving: before = [] } = state.now;
+    if (!served || leaving.join() !== before.join()) state.change({ served: true, leaving });
+  }
+
+  /** Has primaries give slots away, and shards retire that have none; what is under way. */
+  async #reshard(shards: readonly ShardView[], { revision }: Settings): Promise<string[]> {
+    const { files, state, onEvent } = this.#options;
+    const { division = null } = state.now;
+    const plan = planResharding(shards, revision, '', division);
+    const { goals, slotsToGo, empty, trouble, toDivide } = plan;
+    const doing = trouble === '' ? [] : [trouble];
+    if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
+      this.#slotsToGo = slotsToGo;
+      onEvent({ type: 'resharding', slotsToGo });
+    }
+    if (slotsToGo !== null && slotsToGo > 0) {
+      doing.push(`${slotsToGo} slots have yet to go to other shards`);
+    }
+    try {
+      for (const { name, primary } of shards) {
+        const to = goals.get(name);
+        if (primary === undefined) continue;
+        if (to !== undefined) await this.#client(primary.name).putMoves({ to });
+        else if (empty.includes(name)) {
+          // First it is settled that the shard goes: once told, it takes no slots any more.
+          markShard(files, name, 'retiring');
+          await this.#client(primary.name).retire();
+          markShard(files, name, 'retired');
+          onEvent({ type: 'retired', shard: name });
+        }
+      }
+      if (toDivide !== undefined) {
+        const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
+        const survey = await surveySlots(primaries.map((name) => this.#client(name)));
+        if (survey !== null) state.change({ division: divide(toDivide, survey.bytes) });
+      }
+    } catch (error) {
+      if (!(error instanceof NodeClientError)) throw error;
+      doing.push(error.message);
+    }
+    const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
+    if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being taken away`);
+    return doing;
+  }
+
+  #view(planned: readonly PlannedShard[], members: readonly SeenMember[]): readonly ShardView[] {
+    const { definition, files, state } = this.#options;
+    const ofShard = Map.groupBy(members, ({ shard }) => shard);
+    const records = new Map(planned.map(({ name }) => [name, readRecord(files, name)]));
+    const seeds = new Map(planned.map(({ name }) => [name, commonSeed(ofShard.get(name) ?? [])]));
+    // a part of a backup is none
+    const isWhole = planned.every(({ name }) => seeds.get(name) !== null || records.get(name));
+    const now = new Date().toISOString();
+    const view = (shard: PlannedShard, grants?: readonly SlotRange[] | null): ShardView => {
+      const { name, slots, leaving } = shard;
+      const hasSeed = this.#options.beginsWithSeed && slots !== null;
+      const facts = {
+        shard: name,
+        members: ofShard.get(name) ?? [],
+        leaving,
+        record: records.get(name),
+        clusterId: state.now.clusterId,
+        slots: slots ?? ALL_SLOTS,
+        ...(grants === undefined ? {} : { grants }),
+        adoptClusterId: definition.spec.storage.adoptClusterId,
+        ...(hasSeed ? { seed: isWhole ? (seeds.get(name) ?? null) : null } : {}),
+        remedies: {
+          removeDisks: `delete ${files.member(`${definition.name}-${name}-*`).data}`,
+          beginEmpty: `stop the cluster and delete ${files.identity(name)}`,
+        },
+      };
+      return viewShard(facts, now);
+    };
+    return viewShards(planned, {
+      isFormed: (shard) => records.get(shard) !== undefined,
+      hasServed: state.now.served ?? false,
+      before: this.#ownedBefore,
+      view,
+    });
+  }
+
+  get #ownedBefore() {
+    return [...this.#before].map(([name, slots]) => ({ name, slots }));
+  }
+
+  /** What was done, or is waited for; null when the shard has all that it needs. */
+  async #advance(shard: ShardView, settings: Settings): Promise<string | null> {
+    const { formation } = shard;
+    try {
+      if (formation.step !== 'formed') return await this.#form(shard, formation);
+      return (await this.#changeMembership(shard)) ?? (await this.#equip(shard, settings));
+    } catch (error) {
+      // whoever did not answer now, or has moved on, will be asked again
+      if (error instanceof NodeClientError) return error.message;
+      throw error;
+    }
+  }
+
+  async #form(
+    { name: shard, members }: ShardView,
+    step: Exclude<FormationStep, { step: 'formed' }>,
+  ): Promise<string> {
+    const { files, onEvent } = this.#options;
+    switch (step.step) {
+      case 'wait':
+        await this.#introduce(members);
+        return step.why;
+      case 'blocked':
+        return step.message;
+      case 'record':
+        if (this.#options.definition.spec.storage.adoptClusterId === step.record.clusterId) {
+          markShard(files, shard, 'adopted');
+        }
+        // whoever creates the file first has decided; it is read again in the next step
+        createFile(files.identity(shard), `${JSON.stringify(step.record, null, 2)}\n`);
+        return 'is being formed';
+      case 'bootstrap':
+        for (const name of step.members) await this.#client(name).bootstrap(step.record);
+        onEvent({ type: 'formed', shard });
+        return 'is formed';
+      default:
+        return unreachable(step);
+    }
+  }
+
+  /** What was done; null when there is nothing to do now. */
+  async #changeMembership({
+    membership: next,
+    record,
+    members,
+  }: ShardView): Promise<string | null> {
+    const { onEvent } = this.#options;
+    if (next === null || record === undefined) return null;
+    switch (next.step) {
+      case 'join': {
+        const { member } = next;
+        await this.#client(member).join(record);
+        onEvent({ type: 'membership', member, change: 'joined', memberId: '' });
+        return `${member} joins with an empty disk`;
+      }
+      case 'set-aside': {
+        const { member, memberId, reason, configIndex, term } = next;
+        await this.#client(member).setAside({ memberId, reason, configIndex, term });
+        const code = members.find(({ name }) => name === member)?.status?.damage?.code;
+        const keptIn = join(this.#options.files.member(member).data, `removed-${memberId}`);
+        if (code === undefined)
+          onEvent({ type: 'membership', member, change: 'set-aside', memberId });
+        else onEvent({ type: 'damaged', member, code, keptIn });
+        return `${member} starts anew`;
+      }
+      case 'change': {
+        const { leader, member, change, memberId, configIndex, term } = next;
+        await this.#client(leader).changeMembership({ change, memberId, configIndex, term });
+        const isLeaving = members.some(({ name, leaving = false }) => leaving && name === member);
+        const done = isLeaving && change === 'remove' ? 'left' : CHANGES[change];
+        onEvent({ type: 'membership', member, change: done, memberId });
+        return `${member || memberId} ${done}`;
+      }
+      case 'hand-over': {
+        const { leader, member, memberId: target, configIndex, term } = next;
+        await this.#client(leader).handOver({ configIndex, term, target });
+        return `${leader} leaves, and hands over to ${member} before`;
+      }
+      default:
+        return null;
+    }
+  }
+
+  /** Gives a formed shard its settings, and members the addresses of the others; what it lacks to be ready. */
+  async #equip(shard: ShardView, settings: Settings): Promise<string | null> {
+    const { members, primary, membership } = shard;
+    const { definition } = this.#options;
+    if (primary !== undefined && lacksSettings(primary.status, settings)) {
+      await this.#client(primary.name).putSettings(settings);
+      return 'members learn their users';
+    }
+    await this.#introduce(members);
+    if (primary === undefined)
+      return describeLoss(definition.name, this.#options.files, shard) ?? 'has no primary yet';
+    for (const { name, kind, status } of members) {
+      if (status?.ready !== true) return `${name} is not ready yet`;
+      if (kind === 'data' && lacksSettings(status, settings)) return `${name} has old settings`;
+    }
+    return membership?.step === 'wait' ? membership.why : null;
+  }
+
+  #client(name: string): NodeClient {
+    const found = this.#options.members.get(name);
+    if (found === undefined) throw new Error(`there is no member ${name}`);
+    return found.client;
+  }
+
+  /** Kept before anybody is given them. */
+  #settingsOf(shards: readonly ShardView[]): Settings {
+    const { definition, state } = this.#options;
+    const { settings, changed } = settingsFor(
+      definition.acl,
+      effectiveParameters(definition.spec.parameters),
+      state.now.settings,
+      shards,
+    );
+    if (changed) state.change({ settings });
+    return settings;
+  }
+
+  /**
+   * Tells members where the others are: at every start, because ports may differ from the last run's, and
+   * again when more is known.
+   */
+  async #introduce(observed: readonly SeenMember[]): Promise<void> {
+    for (const { name, status } of observed) {
+      if (status?.formed !== true || status.damage) continue;
+      const hints = [...this.#options.members.values()].map(({ member }) =>
+        this.#hint(name, member),
+      );
+      const content = JSON.stringify(hints);
+      if (this.#introduced.get(status.memberId) === content) continue;
+      await this.#client(name).putPeers(hints);
+      this.#introduced.set(status.memberId, content);
+    }
+  }
+
+  /** Where the member called `from` finds another. */
+  #hint(from: string, { name, shard, kind, ports }: LocalMember): PeerHint {
+    const memberId = this.#memberIds.get(name) ?? this.#firstIdOf(shard, name);
+    const host = name === from ? LOOPBACK : this.#options.hostFor(from, name);
+    const address = { host, peerPort: ports.peer, clientPort: ports.client };
+    return { name, shard, kind, ...address, ...(memberId === undefined ? {} : { memberId }) };
+  }
+
+  #firstIdOf(shard: string, name: string): string | undefined {
+    const record = readRecord(this.#options.files, shard);
+    return record?.voters.find((voter) => voter.name === name)?.memberId;
+  }
+}
+
+/** Not each slice that has moved is worth a line. */
+function isNews(slotsToGo: number, told: number): boolean {
+  return slotsToGo > told || told - slotsToGo >= SLOT_COUNT / 8 || (slotsToGo === 0 && told > 0);
+}
+
+/** Do those that serve own all slots? */
+function hasAllSlots(shards: readonly ShardView[]): boolean {
+  const owners = ownersOf(shards.filter(({ primary }) => primary !== undefined)) ?? [];
+  return countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
+}
+
+/** Is nobody kept waiting by what the shard still lacks? When all slots are served it may have none. */
+function servesMeanwhile(shard: ShardView, settings: Settings): boolean {
+  const { primary, leaving } = shard;
+  if (primary === undefined || primary.status.slots.length === 0) return true;
+  return !lacksSettings(primary.status, settings) && (leaving || isReshaping(shard));
+}
+
+/** Keys of further databases, which a plain cluster has, would not move with their slots. */
+function hiddenKeys(members: readonly SeenMember[]): string {
+  const { furtherKeys = 0 } = primaryOf(members)?.status ?? {};
+  if (furtherKeys === 0) return '';
+  return `databases 1 to 15 have ${furtherKeys} keys, and a cluster of several shards has only database 0`;
+}

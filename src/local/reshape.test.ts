@@ -1,0 +1,189 @@
+/** A cluster whose manifest asks for other shards and replicas: at its next start, or while a client counts. */
+import { spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Cluster, Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { type ClusterEvent, LocalCluster } from './cluster.ts';
+import { defineClusters } from './definition.ts';
+import { clusterFiles, readJson } from './files.ts';
+import { parseManifests } from './manifest/manifest.ts';
+import { choosePorts, isFree, portsOf } from './ports.ts';
+import type { ClusterState } from './state.ts';
+
+const CLI = join(import.meta.dirname, '../cli/main.ts');
+const COUNTERS = 64;
+
+let directory: string;
+const cleanUp: (() => unknown)[] = [];
+
+beforeAll(() => {
+  directory = mkdtempSync(join(tmpdir(), 'holdfast-reshape-'));
+  cleanUp.push(() => rmSync(directory, { recursive: true, force: true }));
+});
+
+afterAll(async () => {
+  for (const step of cleanUp.reverse()) await step();
+});
+
+function manifest(numShards: number, numReplicasPerShard: number, reclaimPolicy = 'Retain') {
+  const storage = { reclaimPolicy };
+  const spec = { numShards, numReplicasPerShard, storage, tlsEnabled: false };
+  const metadata = { name: 'shop' };
+  const kind = 'MemoryCluster';
+  return JSON.stringify({ apiVersion: 'holdfast.dev/v1alpha1', kind, metadata, spec });
+}
+
+function defined(text: string) {
+  return defineClusters(parseManifests('test', text))[0];
+}
+
+async function start(
+  text: string,
+  basePort: number,
+  onEvent: (event: ClusterEvent) => void = () => {},
+) {
+  const shop = new LocalCluster({ definition: defined(text), directory, basePort, onEvent });
+  cleanUp.push(() => shop.stop());
+  await shop.start();
+  return shop;
+}
+
+/** Counts until it is told to stop: what was acknowledged of each counter. */
+function count(port: number) {
+  const client = new Cluster([{ host: '127.0.0.1', port }], {
+    clusterRetryStrategy: () => 50,
+    retryDelayOnFailover: 20,
+    retryDelayOnClusterDown: 20,
+  });
+  client.on('error', () => {});
+  cleanUp.push(() => client.disconnect());
+  const acknowledged = Array.from({ length: COUNTERS }, () => 0);
+  const over = new AbortController();
+  const counting = (async () => {
+    for (let i = 0; !over.signal.aborted; i = (i + 1) % COUNTERS) {
+      const value = await client.incr(`counter:${i}`).catch(() => null);
+      if (value !== null) acknowledged[i]++;
+      await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+  })();
+  return { client, acknowledged, stop: () => (over.abort(), counting) };
+}
+
+/** Runs the command line on a file, which is saved as editors do it. */
+function run(text: string, basePort: number) {
+  const file = join(directory, 'shop.json');
+  writeFileSync(file, text);
+  const args = [CLI, 'local', file, '--data', directory, '--base-port', String(basePort)];
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = new Promise((resolve) => child.once('exit', resolve));
+  cleanUp.push(() => child.kill('SIGKILL'));
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return {
+    save(next: string): void {
+      writeFileSync(`${file}~`, next);
+      renameSync(`${file}~`, file);
+    },
+    async says(words: string): Promise<void> {
+      for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+        if (line.value.includes(words)) return;
+      }
+      throw new Error(`it has ended without saying "${words}"`);
+    },
+    async kill(): Promise<void> {
+      child.kill('SIGKILL');
+      await ended;
+      await membersEnded();
+    },
+  };
+}
+
+/** They notice that who started them is gone. */
+async function membersEnded(): Promise<void> {
+  const { ports } = readJson(clusterFiles(directory, 'shop').state) as ClusterState;
+  for (const port of portsOf(Object.values(ports))) {
+    while (!(await isFree(port))) await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+test('a shard that is added at the next start takes half of the bytes, not of the slots', {
+  timeout: 120_000,
+}, async () => {
+  const [{ client: basePort }] = await choosePorts(['data', 'data'], 0);
+  const named = (numShards: number) => manifest(numShards, 0).replace('"shop"', '"uneven"');
+  const first = await start(named(1), basePort);
+  const client = new Redis(first.endpoints[0].port);
+  cleanUp.push(() => client.disconnect());
+  // all in the first quarter of the slots
+  for (let i = 0, left = 200; left > 0; i++) {
+    const key = Buffer.from(`key:${i}`);
+    if (slotOfKey(key, 0, key.length) >= SLOT_COUNT / 4) continue;
+    await client.set(key, 'x'.repeat(100_000));
+    left--;
+  }
+  client.disconnect();
+  await first.stop();
+  const second = await start(named(2), basePort);
+  await second.settled();
+  const statuses = await Promise.all(
+    ['uneven-0001-001', 'uneven-0002-001'].map((name) => second.statusOf(name)),
+  );
+  const keys = statuses.map((status) => status.keys);
+  expect(keys[0] + keys[1]).toBe(200);
+  expect(Math.min(...keys)).toBeGreaterThan(85);
+  await second.stop();
+});
+
+test('shards and replicas come and go, and no count is lost', { timeout: 300_000 }, async () => {
+  const [{ client: basePort }] = await choosePorts(['data', 'data', 'data'], 0);
+  const local = run(manifest(1, 0), basePort);
+  await local.says('Running until');
+  const counter = count(basePort);
+  local.save(manifest(3, 0).slice(0, -9));
+  await local.says('all goes on as it was');
+  local.save(manifest(3, 0));
+  await local.says('shop: follows its manifest: numShards');
+  await local.says('have yet to go to other shards');
+  await local.kill();
+
+  let moving = Promise.withResolvers<void>();
+  const shop = await start(manifest(3, 0), basePort, (event) => {
+    if (event.type === 'resharding' && event.slotsToGo > 0) moving.resolve();
+  });
+  await shop.settled();
+  expect(shop.endpoints[0].port).toBe(basePort);
+  expect(shop.endpoints).toHaveLength(3);
+  expect((await shop.statusOf('shop-0003-001')).slots).not.toEqual([]);
+
+  // Taken back before the look that could find a shard empty: 0002 stays.
+  moving = Promise.withResolvers();
+  await shop.follow(defined(manifest(1, 0)));
+  await moving.promise;
+  await shop.follow(defined(manifest(2, 1)));
+  await shop.settled();
+  expect(shop.members().map(({ name }) => name)).toEqual([
+    'shop-0001-001',
+    'shop-0001-002',
+    'shop-0001-l01',
+    'shop-0002-001',
+    'shop-0002-002',
+    'shop-0002-l01',
+  ]);
+  expect(existsSync(join(directory, 'shop', 'shop-0003-001', 'data'))).toBe(false);
+  expect(readdirSync(join(directory, 'shop', 'shop-0003-001'))).toContain('data.1');
+
+  await shop.follow(defined(manifest(2, 0, 'Delete')));
+  await shop.settled();
+  expect(shop.endpoints).toHaveLength(2);
+  expect(existsSync(join(directory, 'shop', 'shop-0002-002'))).toBe(false);
+  await counter.stop();
+  for (let i = 0; i < COUNTERS; i++) {
+    const value = Number(await counter.client.get(`counter:${i}`));
+    // what was never answered may have been counted, too
+    expect(value, `counter:${i}`).toBeGreaterThanOrEqual(counter.acknowledged[i]);
+  }
+  expect(Math.min(...counter.acknowledged)).toBeGreaterThan(0);
+});

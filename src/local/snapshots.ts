@@ -1,0 +1,140 @@
+/**
+ * The Snapshots in manifests of local mode: each is one backup of a cluster that runs here, made when that is ready.
+ * Its place remembers it: where there is one of this name already, it stays as it is. The claim of a volume is a
+ * folder.
+ */
+import { spawn } from 'node:child_process';
+import { resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { BackupTask, Report, StorePlace } from '#backup/catalog/task.ts';
+import { type BackupPlace, isPlace } from '#api/backups.ts';
+import type { Snapshot } from '#api/kinds.ts';
+import { accessTo } from '#operator/resources/backup-location.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import type { BackupSource } from './member-access.ts';
+import { type ClusterFiles, writeFile } from './files.ts';
+import type { Manifests } from './manifest/manifest.ts';
+import { BACKUP_MAIN, EXIT_WITH_PARENT } from './programs.ts';
+
+export interface SnapshotDefinition {
+  readonly name: string;
+  readonly backups: BackupPlace;
+  /** The keys of a bucket; none: those in our own environment count. */
+  readonly keys: Readonly<Record<string, string>>;
+  /** Content of files; '' for none. */
+  readonly encryptionKey: string;
+  readonly storeCa: string;
+  /** Fields that are set and do nothing here. */
+  readonly inactive: readonly string[];
+}
+
+/** Those of a cluster, in their order. */
+export function defineSnapshots(
+  cluster: string,
+  manifests: Manifests,
+  problems: string[],
+): SnapshotDefinition[] {
+  return [...manifests.snapshots.values()]
+    .filter(({ spec }) => spec.clusterName === cluster)
+    .map((snapshot) => define(snapshot, manifests, problems));
+}
+
+/** What is wrong with Snapshots whatever the clusters are. */
+export function snapshotProblems({ snapshots, clusters }: Manifests): string[] {
+  return [...snapshots.values()].flatMap(({ metadata, spec }) => {
+    const what = `Snapshot/${metadata.name}`;
+    if (spec.copyOf !== '') return [`${what}: spec.copyOf: copies are not made in local mode`];
+    const isThere = clusters.has(spec.clusterName);
+    return isThere
+      ? []
+      : [`${what}: spec.clusterName: there is no MemoryCluster ${spec.clusterName}`];
+  });
+}
+
+function define(
+  { metadata: { name }, spec }: Snapshot,
+  { clusters, secrets }: Manifests,
+  problems: string[],
+): SnapshotDefinition {
+  const problem = (text: string): void => void problems.push(`Snapshot/${name}: ${text}`);
+  const ofCluster = clusters.get(spec.clusterName)?.spec.backups ?? spec.backups;
+  const backups = isPlace(spec.backups) ? spec.backups : ofCluster;
+  if (!isPlace(backups))
+    problem('neither it nor its cluster says in spec.backups where it will lie');
+  const valueOf = (secretName: string, key: string): string => {
+    if (secretName === '') return '';
+    const value = secrets.get(secretName)?.data.get(key);
+    if (value !== undefined) return new TextDecoder().decode(value);
+    const isThere = secrets.has(secretName);
+    const wrong = isThere
+      ? `has no ${key} [SecretInvalid]`
+      : 'is not in the manifests [SecretNotFound]';
+    problem(`backups: Secret ${secretName} ${wrong}`);
+    return '';
+  };
+  const { secretName = '', caSecretName = '' } = backups.s3 ?? {};
+  const names = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+  if (secrets.get(secretName)?.data.has('AWS_SESSION_TOKEN') === true)
+    names.push('AWS_SESSION_TOKEN');
+  const encryptionKey = valueOf(backups.encryption.secretName, ENCRYPTION_KEY);
+  const wrong = encryptionKey === '' ? null : encryptionKeyProblem(encryptionKey);
+  if (wrong !== null)
+    problem(`backups: Secret ${backups.encryption.secretName}: ${wrong} [SecretInvalid]`);
+  return {
+    name,
+    backups,
+    keys:
+      secretName === ''
+        ? {}
+        : Object.fromEntries(names.map((key) => [key, valueOf(secretName, key)])),
+    encryptionKey,
+    storeCa: valueOf(caSecretName, 'ca.crt'),
+    inactive: (['verify', 'rdb'] as const).filter((field) => spec[field]),
+  };
+}
+
+/** The last word of its courier. */
+export type SnapshotEnd = Extract<Report, { type: 'backup' | 'failed' }>;
+
+/** Makes it, unless there is one of this name. */
+export async function makeSnapshot(
+  snapshot: SnapshotDefinition,
+  source: BackupSource,
+  directory: string,
+  files: ClusterFiles,
+): Promise<SnapshotEnd> {
+  const { name, encryptionKey, storeCa } = snapshot;
+  const errand = files.errand(name);
+  if (encryptionKey !== '') writeFile(errand.encryptionKey, encryptionKey, 0o600);
+  if (storeCa !== '') writeFile(errand.storeCa, storeCa);
+  const task: BackupTask = {
+    ...source,
+    task: 'backup',
+    backup: name,
+    source: 'manual',
+    store: storeOf(snapshot, directory, errand.storeCa),
+    encryptionKeyFile: encryptionKey === '' ? '' : errand.encryptionKey,
+  };
+  writeFile(errand.task, `${JSON.stringify(task, null, 2)}\n`);
+  const child = spawn(process.execPath, ['--import', EXIT_WITH_PARENT, BACKUP_MAIN, errand.task], {
+    env: { ...process.env, ...snapshot.keys },
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  let end: SnapshotEnd = { type: 'failed', code: 'Failed', message: 'its process was ended' };
+  for await (const line of createInterface({ input: child.stdout })) {
+    const report = JSON.parse(line) as Report;
+    if (report.type === 'backup' || report.type === 'failed') end = report;
+  }
+  return end;
+}
+
+function storeOf(
+  { backups, storeCa }: SnapshotDefinition,
+  directory: string,
+  caFile: string,
+): StorePlace {
+  const { store } = accessTo(backups);
+  if (store.kind === 's3') return storeCa === '' ? store : { ...store, caFile };
+  const { name = '', path = '' } = backups.volumeClaim ?? {};
+  return { kind: 'folder', path: resolve(directory, `volume.${name}`, path) };
+}

@@ -1,0 +1,176 @@
+/** Figures of the parts of a node, joined into one scrape. */
+import { Histogram } from '#base/histogram.ts';
+import type { Member } from '#node/shard/member.ts';
+import { commandFigures, type CommandGroups } from './commands.ts';
+import { hostFacts } from './host.ts';
+import type { MetricsSample } from './metrics.ts';
+
+export interface SampleSources {
+  /** Null before bootstrap. */
+  readonly member: Member | null;
+  readonly commands: CommandGroups;
+  readonly durationBoundsSeconds: readonly number[];
+  readonly role: 'primary' | 'replica' | 'log' | 'unformed';
+  readonly info: Readonly<Record<string, string>>;
+  readonly clients: {
+    readonly open: number;
+    readonly accepted: number;
+    readonly rejected: number;
+    readonly inputBytes: number;
+    readonly outputBytes: number;
+    readonly staticRead: boolean;
+  } | null;
+  /** Null before the log is open. */
+  readonly log: {
+    readonly statistics: { readonly appendedBytes: number; readonly appendedEntries: number };
+    readonly sizeBytes: number;
+    readonly totalBytes: number;
+    readonly diskFreeBytes: number;
+    readonly freeBytes: number;
+  } | null;
+  /** With less room in the log writes are refused. */
+  readonly diskReserveBytes: number;
+  readonly syncDurations: Histogram;
+  readonly usualSyncSeconds: number;
+  readonly maxmemoryBytes: number;
+  readonly linkStates: Readonly<Record<string, number>>;
+  readonly pulseStates: Readonly<Record<string, number>>;
+  readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
+  readonly droppedFrames: number;
+  readonly droppedMessages: number;
+  readonly loopLagSeconds: number;
+  /** Listener to the end of its certificate in seconds since the Unix epoch. */
+  readonly notAfterSeconds: Readonly<Record<string, number>>;
+  readonly nowMs: number;
+  /** Name of a member by its memberId. */
+  nameOf(memberId: string): string;
+}
+
+/** A follower that has not answered for so long is not in touch; it is asked several times a second. */
+const IN_TOUCH_MS = 3000;
+const NO_DURATIONS = new Histogram();
+const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
+
+export function sampleOf(sources: SampleSources): MetricsSample {
+  const { member, clients } = sources;
+  const raft = member?.raft;
+  const used = member?.keyspace.memoryBytes ?? 0;
+  const maxmemoryBytes = member?.host.maxmemoryBytes ?? sources.maxmemoryBytes;
+  const newest = member?.snapshots.newest ?? null;
+  return {
+    info: sources.info,
+    role: Object.fromEntries(ROLES.map((role) => [role, role === sources.role ? 1 : 0])),
+    ...commandFigures(member?.host.statistics ?? null, sources),
+    ...keyspaceFigures(member),
+    ...hostFacts(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
+    ...logFigures(sources),
+    logUsualSyncSeconds: sources.usualSyncSeconds,
+    ...replicationFigures(member, sources),
+    ...slotFigures(member),
+    deniedTotal: member?.host.aclLog.denied ?? {},
+    trackedKeys: member?.host.caches.keys.size ?? 0,
+    connections: clients?.open ?? 0,
+    connectionsTotal: clients?.accepted ?? 0,
+    rejectedConnectionsTotal: clients?.rejected ?? 0,
+    evictedClientsTotal: member?.host.clientMemory.evictedCount ?? 0,
+    clientMemoryBytes: member?.host.clientMemory.usedBytes ?? 0,
+    clientMemoryLimitBytes: member?.host.clientMemory.limitBytes ?? 0,
+    netInputBytesTotal: clients?.inputBytes ?? 0,
+    netOutputBytesTotal: clients?.outputBytes ?? 0,
+    netStaticRead: clients?.staticRead === true ? 1 : 0,
+    databaseMemoryUsagePercentage: maxmemoryBytes > 0 ? (100 * used) / maxmemoryBytes : 0,
+    memoryUsedBytes: used,
+    maxmemoryBytes,
+    snapshotIndex: newest?.index ?? 0,
+    snapshotSizeBytes: newest?.sizeBytes ?? 0,
+    snapshotTimestampSeconds: member?.snapshots.lastMadeSeconds ?? 0,
+    snapshotDurationSeconds: (member?.snapshots.lastTookMs ?? 0) / 1000,
+    snapshotMismatchesTotal: member?.snapshots.mismatches ?? 0,
+    applyConflictsTotal: member?.convergence.conflicts ?? 0,
+    keyspaceRepairsTotal: member?.convergence.repairs ?? 0,
+    raftTerm: raft?.term ?? 0,
+    raftCommitIndex: raft?.commitIndex ?? 0,
+    raftAppliedIndex: member?.applier.appliedIndex ?? 0,
+    raftLastIndex: raft?.lastIndex ?? 0,
+    leaseValid: member?.leaseHolds() === true ? 1 : 0,
+    forwardedConnections: member?.host.forwarded.count ?? 0,
+    withheldReplies: member?.host.withheldReplies ?? 0,
+    leaderChangesTotal: member?.role.leaderChanges ?? 0,
+    peerLinkUp: sources.linkStates,
+    pulseLinkUp: sources.pulseStates,
+    peerInputBytesTotal: sources.traffic.inputBytes,
+    peerOutputBytesTotal: sources.traffic.outputBytes,
+    peerDroppedFramesTotal: sources.droppedFrames,
+    cutOffSubscribersTotal: member?.host.pushes.cutOff ?? 0,
+    droppedMessagesTotal: sources.droppedMessages + (member?.host.relays.dropped ?? 0),
+    eventLoopLagSeconds: sources.loopLagSeconds,
+    tlsNotAfterTimestampSeconds: sources.notAfterSeconds,
+  };
+}
+
+function keyspaceFigures(member: Member | null) {
+  const keyspace = member?.keyspace;
+  const statistics = keyspace?.statistics;
+  return {
+    keys: keyspace?.size ?? 0,
+    keysWithExpiry: keyspace?.expiringCount ?? 0,
+    averageTtlSeconds: (keyspace?.averageTtlMs ?? 0) / 1000,
+    evictionEnabled: keyspace?.eviction.isOff === false ? 1 : 0,
+    compactionMovesTotal: keyspace?.compactionMoves ?? 0,
+    expiredKeysTotal: statistics?.expired ?? 0,
+    evictedKeysTotal: statistics?.evicted ?? 0,
+    keyspaceHitsTotal: statistics?.hits ?? 0,
+    keyspaceMissesTotal: statistics?.misses ?? 0,
+  };
+}
+
+function logFigures({ member, log, diskReserveBytes, syncDurations }: SampleSources) {
+  return {
+    logAppendBytesTotal: log?.statistics.appendedBytes ?? 0,
+    logAppendEntriesTotal: log?.statistics.appendedEntries ?? 0,
+    logSyncDurationSeconds: syncDurations,
+    logSizeBytes: log?.sizeBytes ?? 0,
+    logDiskSizeBytes: log?.totalBytes ?? 0,
+    logDiskFreeBytes: log?.diskFreeBytes ?? 0,
+    logRoomBytes: Math.max(0, (log?.freeBytes ?? 0) - diskReserveBytes),
+    logFirstIndex: member?.raft.firstIndex ?? 0,
+  };
+}
+
+/** What only who leads knows of the others, and how long writes wait for them. */
+function replicationFigures(member: Member | null, sources: SampleSources) {
+  const replicationLagEntries: Record<string, number> = {};
+  const replicationLagSeconds: Record<string, number> = {};
+  let voters = 0;
+  let votersInTouch = 0;
+  if (member?.raft.role === 'leader') {
+    const { raft } = member;
+    voters = raft.membership.voters.length;
+    if (raft.membership.voters.includes(raft.id)) votersInTouch++;
+    for (const follower of raft.progress()) {
+      const name = sources.nameOf(follower.id);
+      replicationLagEntries[name] = raft.lastIndex - follower.match;
+      replicationLagSeconds[name] = member.lags.secondsBehind(follower.match);
+      const { learner, lastContactMs, lostLog, offeredIndex } = follower;
+      // who waits for a snapshot, or lost his log, is no help to a majority yet
+      const helps = !learner && !lostLog && offeredIndex === 0;
+      if (helps && sources.nowMs - lastContactMs < IN_TOUCH_MS) votersInTouch++;
+    }
+  }
+  return {
+    replicationLagEntries,
+    replicationLagSeconds,
+    voters,
+    votersInTouch,
+    commitDurationSeconds: member?.lags.commits ?? NO_DURATIONS,
+    oldestUncommittedSeconds: member?.lags.uncommittedSeconds ?? 0,
+    throttledSecondsTotal: member?.lags.throttledSeconds ?? 0,
+  };
+}
+
+function slotFigures(member: Member | null) {
+  let slots = 0;
+  for (const [first, last] of member?.ownership.spans ?? []) slots += last - first + 1;
+  const slotsToGo = member?.state === 'primary' ? member.slotMoves.status().slotsToGo : 0;
+  return { slots, slotsToGo };
+}

@@ -1,0 +1,40 @@
+/** BLPOP and BRPOP: an element off the first of several lists that has any, as soon as one has. */
+import { answerWithin } from '#node/commands/blocked-command.ts';
+import { raiseShrunk } from '#node/commands/notify.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
+import { findList } from './find-list.ts';
+
+export function popWhenThere(context: CommandContext, atHead: boolean): void {
+  const end = context.args.count - 1;
+  const awaits = { from: 1, end, type: 'list', orLost: false } as const;
+  answerWithin(context, awaits, end, atHead ? popHead : popTail);
+}
+
+function popHead(context: CommandContext): boolean {
+  return popFirst(context, true);
+}
+
+function popTail(context: CommandContext): boolean {
+  return popFirst(context, false);
+}
+
+function popFirst(context: CommandContext, atHead: boolean): boolean {
+  const { args, given, keyspace, reply } = context;
+  const { bytes } = args;
+  for (let keyAt = 1; keyAt < args.count - 1; keyAt++) {
+    const found = findList(context, keyAt);
+    if (found === 'refused') return true;
+    if (found === 'none') continue;
+    const { lists } = keyspace;
+    const start = args.start(keyAt);
+    const end = args.end(keyAt);
+    reply.array(2);
+    reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));
+    lists.seek(atHead ? 0 : lists.size - 1);
+    reply.bulkRange(lists.element);
+    lists.pop(bytes, start, end, atHead);
+    raiseShrunk(context, atHead ? 'lpop' : 'rpop', keyAt);
+    return true;
+  }
+  return false;
+}

@@ -1,0 +1,66 @@
+/**
+ * Commands that Redis has and this server lacks, as far as rights are concerned: ACL DRYRUN answers for them as
+ * Redis does.
+ */
+import type { CommandCatalog } from '#node/acl/catalog.ts';
+import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { invariant } from '#base/invariant.ts';
+import type { Arguments } from '#node/resp/arguments.ts';
+import type { JudgedCommand } from './permissions.ts';
+import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';
+
+/** The notation of `redis-commands.ts`. */
+const PLACE =
+  /^(?<use>[-rw&*]+):((?<keyword>[A-Z]+)@)?(?<begin>-?\d+)(?<counted>#)?(\.\.(?<last>[-+]\d+))?(\/(?<step>\d))?(%(?<limit>\d))?$/;
+
+const ACCESS: Readonly<Record<string, readonly KeyFlag[]>> = {
+  '-': [],
+  r: ['access'],
+  w: ['update'],
+  rw: ['access', 'update'],
+};
+
+/** The command or subcommand that `args` name, if Redis has it. */
+export function lackingCommand(
+  args: Arguments,
+  catalog: CommandCatalog,
+): JudgedCommand | undefined {
+  const name = args.text(0).toLowerCase();
+  const subcommands = REDIS_COMMANDS.filter(({ container }) => container === name);
+  const found =
+    subcommands.length > 0 && args.count > 1
+      ? subcommands.find((sub) => sub.name === `${name}|${args.text(1).toLowerCase()}`)
+      : REDIS_COMMANDS.find((one) => one.container === null && one.name === name);
+  if (found === undefined) return undefined;
+  const id = catalog.find(found.name)?.id;
+  invariant(id !== undefined, 'a catalog has all commands of Redis');
+  const places = found.places.map(placeOf);
+  const keys = places.flatMap((place) => ('flags' in place ? [place] : []));
+  const [channels] = places.flatMap((place) => ('flags' in place ? [] : [place]));
+  return {
+    id,
+    fullName: found.name,
+    withoutAuth: false,
+    hasKeys: keys.length > 0,
+    keyAt: 0,
+    keyAccess: -1,
+    spec: { arity: found.arity, keys, ...(channels === undefined ? {} : { channels }) },
+  };
+}
+
+function placeOf(text: string): KeySpec | ChannelSpec {
+  const { use, keyword, begin, counted, last, step, limit } = PLACE.exec(text)?.groups ?? {};
+  invariant(use !== undefined, `${text} is a place of keys or channels`);
+  const from = Number(begin);
+  if (use.startsWith('&')) {
+    return { first: from, toEnd: last !== undefined, arePatterns: use === '&*' };
+  }
+  return {
+    flags: ACCESS[use],
+    begin: keyword === undefined ? { index: from } : { keyword, startFrom: from },
+    find:
+      counted === undefined
+        ? { last: Number(last ?? 0), step: Number(step ?? 1), limit: Number(limit ?? 0) }
+        : { keyNumIndex: 0, first: 1, step: 1 },
+  };
+}

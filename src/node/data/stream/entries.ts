@@ -1,0 +1,574 @@
+/**
+ * The entries of a stream, in the nodes of an id chain (id-chain.ts). Entries of a node mostly have the same fields, so
+ * a node keeps the names of its first entry's, and others that have the same only their values.
+ *
+ *     node      [header][names][gap][entries]; own words: entries that were ever put there, where the last one starts,
+ *               and where each QUARTER-th that was put there does, as four u16, as far as that is known, else 0; bytes
+ *               that it would have in Redis (listpack-bytes.ts); where the one starts that a search passed last, or 0
+ *     names     [count], then of each [length][bytes]
+ *     entry     [bytes after this][flags][id][content]
+ *     id        [ms above the key's][sequence number, above the key's if the ms are the same]; WIDE: 16 bytes
+ *     content   SAME: of each value [length][bytes]. Else what it was given as: [count], then of each field and
+ *               each value in turn [length][bytes]
+ *
+ * All but flags and bytes are LEB128 integers. An entry that is removed at the front leaves a gap, which goes with its
+ * node.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { copyBytes, viewOf } from '#base/copy.ts';
+import { lebBytes, LebReader, writeLeb } from '#base/leb.ts';
+import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { EntryContent } from './entry-content.ts';
+import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
+import { halfAt, StreamId } from './id.ts';
+
+const EVER = OWN;
+const LAST_AT = OWN + 1;
+const MARKS = OWN + 2;
+const LISTED = OWN + 4;
+const PASSED_AT = OWN + 5;
+/** An entry with a mark comes after so many others. */
+const QUARTER = 20;
+const MOST_MARKS = 4;
+const LONGEST_MARK = 0xffff;
+
+const SAME = 1;
+const WIDE = 2;
+const ID_BYTES = 16;
+/** Numbers from here on do not stand in an entry as integers. */
+const UNSAFE = 2 ** 53;
+/** Of an entry before its content, at most. */
+const MOST_HEAD_BYTES = 8 + 1 + ID_BYTES;
+/** No limit of users makes a node larger, but one entry may. */
+const MOST_NODE_BYTES = 64 * 1024;
+const MOST_NODE_ENTRIES = 10_000;
+
+export class StreamEntries {
+  /** The entry gone to; valid, as all of its position, until the next change. */
+  readonly id = new StreamId();
+  fieldCount = 0;
+  readonly field = new ByteRange();
+  readonly value = new ByteRange();
+  /** When a node is full; 0 for never. */
+  nodeEntries = 100;
+  nodeBytes = 4096;
+
+  readonly #arena: Arena;
+  readonly #chain: IdChain;
+  readonly #reader = new LebReader();
+  #anchor = 0;
+  // The position: the entry [#at, #after) of a node.
+  #node = 0;
+  #at = 0;
+  #after = 0;
+  // What #readHead has read of an entry; its id is at #idAt if it is wide, else these are the milliseconds and the
+  // sequence number: an array, because a number in a field is allocated anew when it is no small integer.
+  #flags = 0;
+  readonly #numbers = new Float64Array(2);
+  #idAt = 0;
+  #view: DataView = new DataView(new ArrayBuffer(0));
+  /** In the node's chunk: where the next value, or field, and the next shared name are. */
+  #contentAt = 0;
+  #nameAt = 0;
+  #fieldsLeft = 0;
+  /** Where the entries before the one gone to start, for going back. */
+  #starts = new Int32Array(128);
+  #startsNode = 0;
+  #startsCount = 0;
+  readonly #content = new EntryContent();
+
+  constructor(arena: Arena, chain: IdChain) {
+    this.#arena = arena;
+    this.#chain = chain;
+  }
+
+  /** Reading is about the entries of this chain. */
+  open(anchor: number): void {
+    this.#anchor = anchor;
+    this.#node = 0;
+    this.#startsNode = 0;
+  }
+
+  /** Goes to the first entry whose id is not lower; false when there is none. */
+  seek(id: StreamId): boolean {
+    const chain = this.#chain;
+    let node = chain.find(this.#anchor, id);
+    if (node === 0) return this.#leave();
+    let at = this.#lowerBound(node, id);
+    if (at === chain.word(node, END)) {
+      node = chain.next(node);
+      if (node === 0) return this.#leave();
+      at = chain.word(node, START);
+    }
+    return this.#goTo(node, at);
+  }
+
+  /** Goes to the entry with this id; false when there is none. */
+  find(id: StreamId): boolean {
+    return this.seek(id) && this.id.compare(id) === 0;
+  }
+
+  /** Goes to the last entry whose id is not higher; false when there is none. */
+  seekBack(id: StreamId): boolean {
+    const chain = this.#chain;
+    const node = chain.find(this.#anchor, id);
+    if (node === 0) return this.#leave();
+    const at = this.#lowerBound(node, id);
+    if (at < chain.word(node, END) && this.#compareHere(id) === 0) return this.#goTo(node, at);
+    return this.#goBefore(node, at);
+  }
+
+  next(): boolean {
+    const chain = this.#chain;
+    let node = this.#node;
+    if (node === 0) return false;
+    let at = this.#after;
+    if (at === chain.word(node, END)) {
+      node = chain.next(node);
+      if (node === 0) return this.#leave();
+      at = chain.word(node, START);
+    }
+    return this.#goTo(node, at);
+  }
+
+  previous(): boolean {
+    return this.#node !== 0 && this.#goBefore(this.#node, this.#at);
+  }
+
+  /** Goes to the next field of the entry gone to, the first at first; false when it has no more. */
+  nextField(): boolean {
+    if (this.#fieldsLeft === 0) return false;
+    this.#fieldsLeft--;
+    if ((this.#flags & SAME) !== 0) this.#nameAt = this.#range(this.field, this.#nameAt);
+    else this.#contentAt = this.#range(this.field, this.#contentAt);
+    this.#contentAt = this.#range(this.value, this.#contentAt);
+    return true;
+  }
+
+  /**
+   * Adds an entry, whose content is bytes[start, end); false when there is one with this id. Entries that are not the
+   * last are put where they belong.
+   */
+  put(anchor: number, id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
+    const chain = this.#chain;
+    this.open(anchor);
+    this.#content.set(bytes, start);
+    this.#content.measure();
+    const last = chain.last(anchor);
+    if (last === 0) return this.#putAnew(0, id, bytes, start, end);
+    this.#readHead(last, chain.word(last, LAST_AT));
+    if (this.#compareHere(id) < 0) {
+      if (this.#isFull(last)) {
+        if (!this.#putAnew(last, id, bytes, start, end)) return false;
+        this.#close(last);
+        return true;
+      }
+      return this.#putAt(last, chain.word(last, END), id, bytes, start, end);
+    }
+    const node = chain.find(anchor, id);
+    if (chain.isBelow(id, node)) return this.#putAnew(0, id, bytes, start, end);
+    const at = this.#lowerBound(node, id);
+    if (at === chain.word(node, END)) {
+      if (this.#isFull(node)) return this.#putAnew(node, id, bytes, start, end);
+    } else if (this.#compareHere(id) === 0) {
+      return false;
+    }
+    return this.#putAt(node, at, id, bytes, start, end);
+  }
+
+  /** Removes the entry gone to. */
+  remove(): void {
+    const chain = this.#chain;
+    const anchor = this.#anchor;
+    const node = this.#node;
+    const at = this.#at;
+    const size = this.#after - at;
+    const count = chain.word(node, COUNT) - 1;
+    if (count === 0) {
+      chain.remove(anchor, node);
+      this.open(anchor);
+      return;
+    }
+    const start = chain.word(node, START);
+    const end = chain.word(node, END);
+    const last = chain.word(node, LAST_AT);
+    if (at === last) {
+      this.#unmark(node);
+      this.#goBefore(node, at);
+      chain.setWord(node, LAST_AT, this.#at);
+      chain.setWord(node, END, at);
+    } else if (at === start) {
+      chain.setWord(node, START, start + size);
+    } else if (at - start < end - at - size) {
+      this.#unmark(node);
+      this.#move(node, start, at, start + size);
+      chain.setWord(node, START, start + size);
+    } else {
+      this.#unmark(node);
+      this.#move(node, at + size, end, at);
+      chain.setWord(node, LAST_AT, last - size);
+      chain.setWord(node, END, end - size);
+    }
+    chain.setWord(node, COUNT, count);
+    this.open(anchor);
+  }
+
+  /** Removes the first `count` entries; there are as many. */
+  removeFirst(anchor: number, count: number): void {
+    const chain = this.#chain;
+    this.open(anchor);
+    let left = count;
+    while (left > 0) {
+      const node = chain.first(anchor);
+      const here = chain.word(node, COUNT);
+      if (left >= here) {
+        chain.remove(anchor, node);
+        left -= here;
+        continue;
+      }
+      let at = chain.word(node, START);
+      for (let i = 0; i < left; i++) at = this.#readHead(node, at);
+      chain.setWord(node, START, at);
+      chain.setWord(node, COUNT, here - left);
+      return;
+    }
+  }
+
+  /**
+   * How many of the first entries trimming removes, as Redis counts them: see `Streams.trim`. `minId` counts when it is
+   * not null, else `maxLength`.
+   */
+  countToTrim(
+    anchor: number,
+    length: number,
+    maxLength: number,
+    minId: StreamId | null,
+    exactly: boolean,
+    mostDeleted: number,
+  ): number {
+    const chain = this.#chain;
+    let count = 0;
+    for (let node = chain.first(anchor); node !== 0; node = chain.next(node)) {
+      const here = chain.word(node, COUNT);
+      if (minId === null && length - count <= maxLength) break;
+      if (mostDeleted > 0 && count + here > mostDeleted) break;
+      let goes = length - count - here >= maxLength;
+      if (minId !== null) {
+        this.#readHead(node, chain.word(node, LAST_AT));
+        goes = this.#compareHere(minId) < 0;
+      }
+      if (goes) {
+        count += here;
+        continue;
+      }
+      if (!exactly) break;
+      return minId === null ? length - maxLength : count + this.#countBelow(node, minId);
+    }
+    return count;
+  }
+
+  /** Bytes that the entries take when each stands for itself, roughly, if they are in one node. */
+  fullBytes(anchor: number): number {
+    const chain = this.#chain;
+    const node = chain.first(anchor);
+    if (node === 0) return 0;
+    // names and gap, which only lasts until the node goes
+    const shared = chain.word(node, START) - NODE_HEADER + ID_BYTES;
+    const own = chain.word(node, END) - chain.word(node, START);
+    return own + shared * chain.word(node, COUNT);
+  }
+
+  #countBelow(node: number, id: StreamId): number {
+    const end = this.#chain.word(node, END);
+    let count = 0;
+    for (let at = this.#chain.word(node, START); at < end; count++) {
+      at = this.#readHead(node, at);
+      if (this.#compareHere(id) >= 0) break;
+    }
+    return count;
+  }
+
+  #leave(): boolean {
+    this.#node = 0;
+    return false;
+  }
+
+  #goTo(node: number, at: number): boolean {
+    this.#node = node;
+    this.#at = at;
+    this.#after = this.#readHead(node, at);
+    const reader = this.#reader;
+    const chunk = node >>> CHUNK_SHIFT;
+    if ((this.#flags & WIDE) !== 0) this.id.readFrom(this.#arena.views[chunk], this.#idAt);
+    else this.id.setFrom(this.#numbers);
+    if ((this.#flags & SAME) !== 0) {
+      this.#contentAt = reader.at;
+      reader.at = this.#namesAt(node);
+      this.fieldCount = reader.read();
+      this.#nameAt = reader.at;
+    } else {
+      this.fieldCount = reader.read();
+      this.#contentAt = reader.at;
+    }
+    this.#fieldsLeft = this.fieldCount;
+    return true;
+  }
+
+  /** Goes to the entry before the one at `at`, which may be the end. */
+  #goBefore(from: number, before: number): boolean {
+    const chain = this.#chain;
+    let node = from;
+    let until = before;
+    if (until === chain.word(node, START)) {
+      node = chain.previous(node);
+      if (node === 0) return this.#leave();
+      until = chain.word(node, END);
+    }
+    if (until === chain.word(node, END)) return this.#goTo(node, chain.word(node, LAST_AT));
+    if (node !== this.#startsNode) this.#readStarts(node);
+    const starts = this.#starts;
+    let low = 0;
+    let high = this.#startsCount;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (starts[middle] < until) low = middle + 1;
+      else high = middle;
+    }
+    return this.#goTo(node, starts[low - 1]);
+  }
+
+  #readStarts(node: number): void {
+    const count = this.#chain.word(node, COUNT);
+    if (this.#starts.length < count) this.#starts = new Int32Array(count * 2);
+    let at = this.#chain.word(node, START);
+    for (let i = 0; i < count; i++) {
+      this.#starts[i] = at;
+      at = this.#readHead(node, at);
+    }
+    this.#startsNode = node;
+    this.#startsCount = count;
+  }
+
+  /** Where the first entry of the node is whose id is not lower, or the node's end; #readHead has read it. */
+  #lowerBound(node: number, id: StreamId): number {
+    const end = this.#chain.word(node, END);
+    let at = this.#markBefore(node, id);
+    while (at < end) {
+      const next = this.#readHead(node, at);
+      if (this.#compareHere(id) >= 0) return at;
+      this.#chain.setWord(node, PASSED_AT, at);
+      at = next;
+    }
+    return at;
+  }
+
+  /** Where an entry starts from which on it is enough to look for an id. */
+  #markBefore(node: number, id: StreamId): number {
+    let start = this.#chain.word(node, START);
+    // most readers go on where one of them has stopped
+    const passed = this.#chain.word(node, PASSED_AT);
+    if (passed > start) {
+      this.#readHead(node, passed);
+      if (this.#compareHere(id) <= 0) start = passed;
+    }
+    const view = this.#arena.views[node >>> CHUNK_SHIFT];
+    const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
+    for (let i = 0; i < MOST_MARKS; i++) {
+      const at = view.getUint16(marks + i * 2, true);
+      // 0, in the gap, or passed
+      if (at <= start) continue;
+      this.#readHead(node, at);
+      if (this.#compareHere(id) > 0) break;
+      start = at;
+    }
+    return start;
+  }
+
+  /** The entry that is put at the end has so many before it. */
+  #mark(node: number, at: number, before: number): void {
+    if (before % QUARTER !== 0 || at > LONGEST_MARK) return;
+    const index = before / QUARTER - 1;
+    if (index < 0 || index >= MOST_MARKS) return;
+    const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
+    this.#arena.views[node >>> CHUNK_SHIFT].setUint16(marks + index * 2, at, true);
+  }
+
+  /** Entries are not where they were. */
+  #unmark(node: number): void {
+    this.#chain.setWord(node, MARKS, 0);
+    this.#chain.setWord(node, MARKS + 1, 0);
+    this.#chain.setWord(node, PASSED_AT, 0);
+  }
+
+  /** Reads size, flags and id of an entry; returns where the next one starts. */
+  #readHead(node: number, at: number): number {
+    const reader = this.#reader;
+    const chunk = node >>> CHUNK_SHIFT;
+    const base = (node & UNIT_MASK) << 3;
+    const bytes = this.#arena.bytes[chunk];
+    reader.bytes = bytes;
+    reader.at = base + at;
+    const rest = reader.read();
+    const next = reader.at + rest - base;
+    const flags = bytes[reader.at++];
+    this.#flags = flags;
+    if ((flags & WIDE) !== 0) {
+      this.#view = this.#arena.views[chunk];
+      this.#idAt = reader.at;
+      reader.at += ID_BYTES;
+      return next;
+    }
+    const ms = reader.read();
+    const sequence = reader.read();
+    const view = this.#arena.views[chunk];
+    const key = base + KEY_AT;
+    const numbers = this.#numbers;
+    numbers[0] = ms + halfAt(view, key);
+    numbers[1] = ms === 0 ? sequence + halfAt(view, key + 8) : sequence;
+    return next;
+  }
+
+  /** Below, at or above 0 as the entry that #readHead has read is lower than, equal to or higher than the id. */
+  #compareHere(id: StreamId): number {
+    if ((this.#flags & WIDE) !== 0) return -id.compareTo(this.#view, this.#idAt);
+    const numbers = this.#numbers;
+    const difference = numbers[0] - id.ms;
+    return signOf(difference === 0 ? numbers[1] - id.sequence : difference);
+  }
+
+  /** Sets a range to the byte string at `from` of the open node's chunk; returns where it ends. */
+  #range(range: ByteRange, from: number): number {
+    const chunk = this.#node >>> CHUNK_SHIFT;
+    const reader = this.#reader;
+    const bytes = this.#arena.bytes[chunk];
+    reader.bytes = bytes;
+    reader.at = from;
+    const length = reader.read();
+    const start = reader.at;
+    range.set(bytes, this.#arena.views[chunk], start, start + length);
+    return start + length;
+  }
+
+  /** Puts an entry into a node of its own, after `left`. */
+  #putAnew(left: number, id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
+    const chain = this.#chain;
+    const content = this.#content;
+    const { namesBytes } = content;
+    const first = NODE_HEADER + namesBytes;
+    const entryBytes = MOST_HEAD_BYTES + end - start - namesBytes + 1;
+    // as large as the one before, which was full
+    const like = left === 0 ? 0 : Math.min(chain.word(left, END), MOST_NODE_BYTES);
+    const node = chain.make(this.#anchor, left, id, Math.max(like, first + entryBytes));
+    content.writeNames(this.#arena.views[node >>> CHUNK_SHIFT], this.#namesAt(node));
+    chain.setWord(node, START, first);
+    chain.setWord(node, END, first);
+    chain.setWord(node, EVER, 0);
+    chain.setWord(node, LISTED, content.listedHead);
+    this.#unmark(node);
+    return this.#putAt(node, first, id, bytes, start, end);
+  }
+
+  /** Puts an entry before what stands at `at`, or at the end, of a node. */
+  #putAt(
+    into: number,
+    at: number,
+    id: StreamId,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): boolean {
+    const chain = this.#chain;
+    let node = into;
+    const content = this.#content;
+    const names = this.#arena.views[node >>> CHUNK_SHIFT];
+    const isSame = content.hasNames(names, this.#namesAt(node));
+    const contentBytes = isSame ? content.valueBytes : end - start;
+    const key = ((node & UNIT_MASK) << 3) + KEY_AT;
+    const view = this.#arena.views[node >>> CHUNK_SHIFT];
+    const isWide = id.ms >= UNSAFE || id.sequence >= UNSAFE;
+    const msAbove = id.ms - halfAt(view, key);
+    const sequenceAbove = id.sequence - halfAt(view, key + 8);
+    const ms = isWide ? 0 : msAbove;
+    const sequence = isWide || ms > 0 ? id.sequence : sequenceAbove;
+    const idBytes = isWide ? ID_BYTES : lebBytes(ms) + lebBytes(sequence);
+    const rest = 1 + idBytes + contentBytes;
+    const size = lebBytes(rest) + rest;
+    const nodeEnd = chain.word(node, END);
+    if (nodeEnd + size > chain.capacity(node)) node = this.#widen(node, nodeEnd + size);
+    if (at === nodeEnd) {
+      chain.setWord(node, LAST_AT, at);
+      this.#mark(node, at, chain.word(node, EVER));
+    } else {
+      this.#unmark(node);
+      this.#move(node, at, nodeEnd, at + size);
+      chain.setWord(node, LAST_AT, chain.word(node, LAST_AT) + size);
+    }
+    chain.setWord(node, END, nodeEnd + size);
+    const count = chain.word(node, COUNT) + 1;
+    const ever = chain.word(node, EVER);
+    chain.setWord(node, COUNT, count);
+    if (at === nodeEnd || count > ever) {
+      chain.setWord(node, EVER, ever + 1);
+      const listed = content.listedBytes(isSame, msAbove, sequenceAbove);
+      chain.setWord(node, LISTED, chain.word(node, LISTED) + listed);
+    }
+    const to = this.#arena.bytes[node >>> CHUNK_SHIFT];
+    const toView = this.#arena.views[node >>> CHUNK_SHIFT];
+    let place = writeLeb(to, ((node & UNIT_MASK) << 3) + at, rest);
+    to[place++] = (isSame ? SAME : 0) | (isWide ? WIDE : 0);
+    if (isWide) {
+      id.writeTo(toView, place);
+      place += ID_BYTES;
+    } else {
+      place = writeLeb(to, writeLeb(to, place, ms), sequence);
+    }
+    if (isSame) content.writeValues(toView, place);
+    else copyBytes(toView, place, viewOf(bytes), start, end - start);
+    this.open(this.#anchor);
+    return true;
+  }
+
+  /** Moves a node to a larger block, with some to spare. */
+  #widen(node: number, need: number): number {
+    const full = this.nodeBytes > 0 ? Math.min(this.nodeBytes, MOST_NODE_BYTES) : MOST_NODE_BYTES;
+    const spare = Math.min(need >> 1, Math.max(0, full + NODE_HEADER - need));
+    return this.#chain.move(this.#anchor, node, need + spare);
+  }
+
+  /** Does the entry that is given belong into another node? */
+  #isFull(node: number): boolean {
+    const { nodeEntries, nodeBytes } = this;
+    const chain = this.#chain;
+    const most = nodeEntries > 0 ? Math.min(nodeEntries, MOST_NODE_ENTRIES) : MOST_NODE_ENTRIES;
+    if (chain.word(node, EVER) >= most) return true;
+    const mostBytes = nodeBytes > 0 ? Math.min(nodeBytes, MOST_NODE_BYTES) : MOST_NODE_BYTES;
+    return chain.word(node, LISTED) + this.#content.plainBytes >= mostBytes;
+  }
+
+  /** Nothing more is added at the end of this node: gives back what it has to spare. */
+  #close(node: number): void {
+    const used = this.#chain.word(node, END);
+    if (this.#arena.fits(node, used)) return;
+    try {
+      this.#chain.move(this.#anchor, node, used);
+    } catch (error) {
+      if (!(error instanceof ArenaFullError)) throw error;
+    }
+  }
+
+  /** Where the names are in the node's chunk. */
+  #namesAt(node: number): number {
+    return ((node & UNIT_MASK) << 3) + NODE_HEADER;
+  }
+
+  /** Moves node[from, to) to node[at, …). */
+  #move(node: number, from: number, to: number, at: number): void {
+    const base = (node & UNIT_MASK) << 3;
+    this.#arena.bytes[node >>> CHUNK_SHIFT].copyWithin(base + at, base + from, base + to);
+  }
+}
+
+/** A small integer, which is returned without an allocation. */
+function signOf(difference: number): number {
+  return difference > 0 ? 1 : difference < 0 ? -1 : 0;
+}

@@ -1,0 +1,142 @@
+/**
+ * The content of a stream's entry as it is given, [count], then of each field and each value in turn [length][bytes],
+ * taken apart into the names, which a node may have already, and the values (entries.ts).
+ */
+import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
+import { LebReader } from '#base/leb.ts';
+import {
+  EMPTY_LISTPACK_BYTES,
+  listpackEntryBytes,
+  listpackIntegerBytes,
+} from '#node/data/list/listpack-bytes.ts';
+
+export class EntryContent {
+  /** Bytes of the values alone, when {@link hasNames} was true. */
+  valueBytes = 0;
+  /** After {@link measure}: bytes of all fields and values. */
+  plainBytes = 0;
+  #fieldCount = 0;
+  #listedNames = 0;
+  #listedValues = 0;
+  readonly #reader = new LebReader();
+  #view: DataView = new DataView(new ArrayBuffer(0));
+  #start = 0;
+
+  /** It is about the content at `start`. */
+  set(bytes: Uint8Array, start: number): void {
+    this.#reader.bytes = bytes;
+    this.#view = viewOf(bytes);
+    this.#start = start;
+  }
+
+  /** Finds out what it would take in Redis. */
+  measure(): void {
+    const reader = this.#reader;
+    reader.at = this.#start;
+    const count = reader.read();
+    this.#fieldCount = count;
+    this.plainBytes = 0;
+    this.#listedNames = 0;
+    this.#listedValues = 0;
+    for (let i = 0; i < count; i++) {
+      this.#listedNames += this.#measureNext();
+      this.#listedValues += this.#measureNext();
+    }
+  }
+
+  #measureNext(): number {
+    const reader = this.#reader;
+    const length = reader.read();
+    const start = reader.at;
+    reader.at = start + length;
+    this.plainBytes += length;
+    return listpackEntryBytes(reader.bytes, start, reader.at);
+  }
+
+  /** Bytes that a node has in Redis, before there is an entry, when this is the first. */
+  get listedHead(): number {
+    const names = listpackIntegerBytes(this.#fieldCount) + this.#listedNames;
+    // before them two counts, and a mark behind
+    return EMPTY_LISTPACK_BYTES + 2 + 2 + names + 2;
+  }
+
+  /** Bytes that its entry adds to those of a node whose key is so much lower. */
+  listedBytes(hasNames: boolean, ms: number, sequence: number): number {
+    const count = this.#fieldCount;
+    // the first number says which names it has, the last how many elements it is
+    const own = 2 + listpackIntegerBytes(ms) + listpackIntegerBytes(sequence) + this.#listedValues;
+    if (hasNames) return own + listpackIntegerBytes(count + 3);
+    return (
+      own + listpackIntegerBytes(count) + this.#listedNames + listpackIntegerBytes(count * 2 + 4)
+    );
+  }
+
+  /** Bytes of the names, as {@link writeNames} writes them. */
+  get namesBytes(): number {
+    const reader = this.#reader;
+    reader.at = this.#start;
+    const count = reader.read();
+    let sum = reader.at - this.#start;
+    for (let i = 0; i < count; i++) {
+      const from = reader.at;
+      reader.skip();
+      sum += reader.at - from;
+      reader.skip();
+    }
+    return sum;
+  }
+
+  /** Are these names, at `at` of a view, its own? */
+  hasNames(names: DataView, at: number): boolean {
+    const reader = this.#reader;
+    const view = this.#view;
+    reader.at = this.#start;
+    const count = reader.read();
+    let nameAt = at + reader.at - this.#start;
+    if (!sameBytes(names, at, view, this.#start, reader.at - this.#start)) return false;
+    let sum = 0;
+    for (let i = 0; i < count; i++) {
+      const from = reader.at;
+      reader.skip();
+      const length = reader.at - from;
+      // the length is compared, too, and comes first
+      if (!sameBytes(names, nameAt, view, from, length)) return false;
+      nameAt += length;
+      const value = reader.at;
+      reader.skip();
+      sum += reader.at - value;
+    }
+    this.valueBytes = sum;
+    return true;
+  }
+
+  /** Writes the count and the names to `at` of a view. */
+  writeNames(to: DataView, at: number): void {
+    const reader = this.#reader;
+    reader.at = this.#start;
+    const count = reader.read();
+    const countBytes = reader.at - this.#start;
+    copyBytes(to, at, this.#view, this.#start, countBytes);
+    let place = at + countBytes;
+    for (let i = 0; i < count; i++) {
+      const from = reader.at;
+      reader.skip();
+      copyBytes(to, place, this.#view, from, reader.at - from);
+      place += reader.at - from;
+      reader.skip();
+    }
+  }
+
+  writeValues(to: DataView, at: number): void {
+    const reader = this.#reader;
+    let place = at;
+    reader.at = this.#start;
+    for (let left = reader.read(); left > 0; left--) {
+      reader.skip();
+      const from = reader.at;
+      reader.skip();
+      copyBytes(to, place, this.#view, from, reader.at - from);
+      place += reader.at - from;
+    }
+  }
+}

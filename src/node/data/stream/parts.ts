@@ -1,0 +1,279 @@
+/**
+ * The parts of a stream as byte strings, which do not depend on its history, for digests, snapshots and DUMP:
+ *
+ *     0  ids        last id, highest deleted id, entries added (f64)
+ *     1  group      name, last delivered id, entries read (f64)
+ *     2  consumer   group, name
+ *     3  pending    group, consumer, id, delivered at (f64, ms), deliveries
+ *     4  entry      id, content: fields, then of each the field and the value
+ *
+ * Ids have 16 bytes, from the highest to the lowest; names, fields and values are preceded by their length, and that
+ * and counts are LEB128 integers. A group comes before its consumers, these before what is pending there.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { ByteReader, ByteWriter, TruncatedError } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
+import { ANY_CONSUMER } from './pending-entries.ts';
+import type { Stream } from './stream.ts';
+import type { StreamEntries } from './entries.ts';
+import { LOWEST, StreamId } from './id.ts';
+
+export const PART = { ids: 0, group: 1, consumer: 2, pending: 3, entry: 4 } as const;
+const ID_BYTES = 16;
+
+/** Takes a part; it is valid until the next. */
+type PartVisitor = (part: ByteRange) => void;
+
+/** Makes parts out of what is in them. One is kept for each use, so that making them leaves no objects. */
+export class PartMaker {
+  readonly #part = new ByteRange();
+  readonly #writer = new ByteWriter(1024);
+
+  ids(lastId: StreamId, maxDeletedId: StreamId, entriesAdded: number): ByteRange {
+    this.#begin(PART.ids);
+    this.#id(lastId);
+    this.#id(maxDeletedId);
+    this.#writer.float64(entriesAdded);
+    return this.end();
+  }
+
+  group(name: ByteRange, lastDeliveredId: StreamId, entriesRead: number): ByteRange {
+    this.#begin(PART.group);
+    this.string(name);
+    this.#id(lastDeliveredId);
+    this.#writer.float64(entriesRead);
+    return this.end();
+  }
+
+  consumer(group: ByteRange, name: ByteRange): ByteRange {
+    this.#begin(PART.consumer);
+    this.string(group);
+    this.string(name);
+    return this.end();
+  }
+
+  pending(
+    group: ByteRange,
+    consumer: ByteRange,
+    id: StreamId,
+    deliveredAtMs: number,
+    deliveries: number,
+  ): ByteRange {
+    this.#begin(PART.pending);
+    this.string(group);
+    this.string(consumer);
+    this.#id(id);
+    this.#writer.float64(deliveredAtMs);
+    this.#writer.leb128(deliveries);
+    return this.end();
+  }
+
+  /** An entry, whose fields and values follow in turn, and then {@link end}. */
+  beginEntry(id: StreamId, fields: number): void {
+    this.#begin(PART.entry);
+    this.#id(id);
+    this.#writer.leb128(fields);
+  }
+
+  string({ view, start, end }: ByteRange): void {
+    this.#writer.shortBlock(view, start, end);
+  }
+
+  end(): ByteRange {
+    const { bytes, length } = this.#writer;
+    this.#part.set(bytes, viewOf(bytes), 0, length);
+    return this.#part;
+  }
+
+  #begin(kind: number): void {
+    this.#writer.clear();
+    this.#writer.uint8(kind);
+  }
+
+  #id(id: StreamId): void {
+    this.#writer.view(id.view, 0, ID_BYTES);
+  }
+}
+
+/** Gives the parts of streams. */
+export class StreamPartWriter {
+  readonly #maker = new PartMaker();
+  readonly #owner = new ByteRange();
+
+  /** All parts of the open stream. */
+  give(stream: Stream, visit: PartVisitor): void {
+    const { groups, entries } = stream;
+    this.#giveGroups(stream, visit);
+    for (let more = groups.goTo(0); more; more = groups.next()) {
+      const { pending } = groups;
+      for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
+        visit(this.pending(stream));
+      }
+    }
+    for (let more = entries.seek(LOWEST); more; more = entries.next()) visit(this.entry(stream));
+    // last, because adding entries sets the ids
+    visit(this.#ids(stream));
+  }
+
+  /** All but entries and pending entries. */
+  giveHead(stream: Stream, visit: PartVisitor): void {
+    visit(this.#ids(stream));
+    this.#giveGroups(stream, visit);
+  }
+
+  /** The pending entry gone to. */
+  pending({ groups }: Stream): ByteRange {
+    const { id, deliveredAtMs, deliveryCount } = groups.pending;
+    groups.showOwner(this.#owner);
+    return this.#maker.pending(groups.name, this.#owner, id, deliveredAtMs, deliveryCount);
+  }
+
+  /** The entry gone to. */
+  entry({ entries }: Stream): ByteRange {
+    const maker = this.#maker;
+    maker.beginEntry(entries.id, entries.fieldCount);
+    while (entries.nextField()) {
+      maker.string(entries.field);
+      maker.string(entries.value);
+    }
+    return maker.end();
+  }
+
+  #ids({ lastId, maxDeletedId, entriesAdded }: Stream): ByteRange {
+    return this.#maker.ids(lastId, maxDeletedId, entriesAdded);
+  }
+
+  #giveGroups({ groups }: Stream, visit: PartVisitor): void {
+    const maker = this.#maker;
+    for (let more = groups.goTo(0); more; more = groups.next()) {
+      visit(maker.group(groups.name, groups.lastDeliveredId, groups.entriesRead));
+      for (let is = groups.goToConsumer(0); is; is = groups.nextConsumer()) {
+        visit(maker.consumer(groups.name, groups.consumerName));
+      }
+    }
+  }
+}
+
+/** Writes the content of the entry gone to, whose fields have not been gone to. */
+export function writeContent(entries: StreamEntries, writer: ByteWriter): void {
+  const { field, value } = entries;
+  writer.leb128(entries.fieldCount);
+  while (entries.nextField()) {
+    writer.shortBlock(field.view, field.start, field.end);
+    writer.shortBlock(value.view, value.start, value.end);
+  }
+}
+
+/** Adds a part to the open stream; false, and it is to be given up, when that is no part or is there already. */
+export function readPart(stream: Stream, { bytes, start, end }: ByteRange): boolean {
+  try {
+    return new PartReader(stream, bytes, start, end).read();
+  } catch (error) {
+    if (error instanceof TruncatedError) return false;
+    throw error;
+  }
+}
+
+class PartReader {
+  readonly #stream: Stream;
+  readonly #reader: ByteReader;
+  readonly #bytes: Uint8Array;
+  readonly #id = new StreamId();
+  /** The byte string read last. */
+  #start = 0;
+  #end = 0;
+
+  constructor(stream: Stream, bytes: Uint8Array, start: number, end: number) {
+    this.#stream = stream;
+    this.#bytes = bytes;
+    this.#reader = new ByteReader(bytes, start, end);
+  }
+
+  read(): boolean {
+    const isNew = this.#readKind(this.#reader.uint8());
+    return isNew && this.#reader.left === 0;
+  }
+
+  #readKind(kind: number): boolean {
+    const stream = this.#stream;
+    switch (kind) {
+      case PART.ids: {
+        this.#readId(this.#id);
+        const maxDeletedId = new StreamId();
+        this.#readId(maxDeletedId);
+        stream.setIds(this.#id, this.#count(), maxDeletedId);
+        return true;
+      }
+      case PART.group:
+        return this.#group();
+      case PART.consumer:
+        return this.#consumer();
+      case PART.pending:
+        return this.#pending();
+      case PART.entry: {
+        this.#readId(this.#id);
+        const content = this.#reader.at;
+        this.#skipContent();
+        return stream.put(this.#id, this.#bytes, content, this.#reader.at);
+      }
+      default:
+        return false;
+    }
+  }
+
+  #group(): boolean {
+    const { groups } = this.#stream;
+    this.#readBytes();
+    const start = this.#start;
+    const end = this.#end;
+    this.#readId(this.#id);
+    const entriesRead = this.#reader.float64();
+    if (groups.find(this.#bytes, start, end) || !Number.isFinite(entriesRead)) return false;
+    groups.create(this.#bytes, start, end, this.#id, entriesRead);
+    return true;
+  }
+
+  #consumer(): boolean {
+    const { groups } = this.#stream;
+    this.#readBytes();
+    if (!groups.find(this.#bytes, this.#start, this.#end)) return false;
+    this.#readBytes();
+    if (groups.findConsumer(this.#bytes, this.#start, this.#end)) return false;
+    groups.createConsumer(this.#bytes, this.#start, this.#end, 0);
+    return true;
+  }
+
+  #pending(): boolean {
+    const { groups } = this.#stream;
+    this.#readBytes();
+    if (!groups.find(this.#bytes, this.#start, this.#end)) return false;
+    this.#readBytes();
+    if (!groups.findConsumer(this.#bytes, this.#start, this.#end)) return false;
+    this.#readId(this.#id);
+    const deliveredAtMs = this.#reader.float64();
+    const deliveries = this.#reader.leb128();
+    if (!Number.isFinite(deliveredAtMs) || groups.pending.find(this.#id)) return false;
+    groups.addPending(this.#id, deliveredAtMs, deliveries);
+    if (deliveredAtMs > groups.activeAtMs) groups.setActive(deliveredAtMs);
+    return true;
+  }
+
+  #skipContent(): void {
+    for (let left = this.#reader.leb128() * 2; left > 0; left--) this.#readBytes();
+  }
+
+  #readId(id: StreamId): void {
+    const at = this.#reader.skip(ID_BYTES);
+    id.readFrom(viewOf(this.#bytes), at);
+  }
+
+  #count(): number {
+    const count = this.#reader.float64();
+    return Number.isFinite(count) ? count : 0;
+  }
+
+  #readBytes(): void {
+    this.#start = this.#reader.skipShortBlock();
+    this.#end = this.#reader.at;
+  }
+}

@@ -1,0 +1,315 @@
+/**
+ * The pending entries of a group, in the nodes of an id chain (id-chain.ts), in the order of their ids:
+ *
+ *     entry    [id, 16 bytes][delivered at, f64][deliveries u32][number of the consumer u32]
+ *
+ * Most come at the end and go at the front, so a node has its free space at both ends. One consumer's are found by
+ * going over those of the group, between the lowest and the highest that it has (consumer-groups.ts).
+ */
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
+import { HIGHEST, StreamId } from './id.ts';
+
+const ENTRY_BYTES = 32;
+const TIME = 16;
+const DELIVERIES = 24;
+const CONSUMER = 28;
+const FIRST_ENTRIES = 4;
+const MOST_ENTRIES = 126;
+/** Two neighbours with no more between them become one. */
+const MERGED_ENTRIES = 84;
+const FEW_ENTRIES = 32;
+
+/** Of all consumers. */
+export const ANY_CONSUMER = -1;
+
+export class PendingEntries {
+  /** The entry gone to; valid, as all of its position, until the next change. */
+  readonly id = new StreamId();
+  deliveryCount = 0;
+  consumer = 0;
+
+  readonly #arena: Arena;
+  readonly #chain: IdChain;
+  #anchor = 0;
+  #last = HIGHEST;
+  #node = 0;
+  #at = 0;
+
+  constructor(arena: Arena, chain: IdChain) {
+    this.#arena = arena;
+    this.#chain = chain;
+  }
+
+  get deliveredAtMs(): number {
+    const at = ((this.#node & UNIT_MASK) << 3) + this.#at + TIME;
+    return this.#arena.views[this.#node >>> CHUNK_SHIFT].getFloat64(at, true);
+  }
+
+  /** Reading is about the entries of this chain. */
+  open(anchor: number): void {
+    this.#anchor = anchor;
+    this.#node = 0;
+  }
+
+  /**
+   * Goes to the first entry, of this consumer, whose id is not lower; false when there is none.
+   * @param last none is looked for behind the node where this id belongs, here and in {@link next}
+   */
+  seek(id: StreamId, consumer: number, last = HIGHEST): boolean {
+    const node = this.#chain.find(this.#anchor, id);
+    this.#last = last;
+    this.#node = node;
+    if (node === 0) return false;
+    this.#at = this.#lowerBound(node, id);
+    return this.#show(consumer);
+  }
+
+  /** Goes to the first entry of this consumer after the one gone to. */
+  next(consumer: number): boolean {
+    if (this.#node === 0) return false;
+    this.#at += ENTRY_BYTES;
+    return this.#show(consumer);
+  }
+
+  /** Goes to the last entry, which is there. */
+  seekLast(): void {
+    const node = this.#chain.last(this.#anchor);
+    this.#node = node;
+    this.#at = this.#chain.word(node, END) - ENTRY_BYTES;
+    this.#show(ANY_CONSUMER);
+  }
+
+  /** Goes to the entry with this id; false when there is none. */
+  find(id: StreamId): boolean {
+    return this.seek(id, ANY_CONSUMER) && this.id.compare(id) === 0;
+  }
+
+  /** Adds an entry, whose id is not there. */
+  insert(
+    anchor: number,
+    id: StreamId,
+    deliveredAtMs: number,
+    deliveryCount: number,
+    consumer: number,
+  ): void {
+    const chain = this.#chain;
+    this.open(anchor);
+    let node = chain.find(anchor, id);
+    if (node === 0) node = this.#make(0, id, FIRST_ENTRIES);
+    let at = this.#lowerBound(node, id);
+    if (chain.word(node, COUNT) === MOST_ENTRIES) {
+      if (at === chain.word(node, END)) {
+        node = this.#make(node, id, MOST_ENTRIES);
+      } else {
+        const right = this.#split(node);
+        if (!chain.isBelow(id, right)) node = right;
+      }
+      at = this.#lowerBound(node, id);
+    }
+    if (chain.isBelow(id, node)) chain.lowerKey(anchor, node, id);
+    const index = (at - chain.word(node, START)) / ENTRY_BYTES;
+    node = this.#widen(node);
+    at = this.#gap(node, chain.word(node, START) + index * ENTRY_BYTES);
+    chain.setWord(node, COUNT, chain.word(node, COUNT) + 1);
+    const view = this.#arena.views[node >>> CHUNK_SHIFT];
+    id.writeTo(view, ((node & UNIT_MASK) << 3) + at);
+    this.#node = node;
+    this.#at = at;
+    this.set(deliveredAtMs, deliveryCount, consumer);
+  }
+
+  /** Changes the entry gone to. */
+  set(deliveredAtMs: number, deliveryCount: number, consumer: number): void {
+    const view = this.#arena.views[this.#node >>> CHUNK_SHIFT];
+    const at = ((this.#node & UNIT_MASK) << 3) + this.#at;
+    view.setFloat64(at + TIME, deliveredAtMs, true);
+    view.setUint32(at + DELIVERIES, deliveryCount, true);
+    view.setUint32(at + CONSUMER, consumer, true);
+  }
+
+  /** Removes the entry gone to. */
+  remove(): void {
+    const chain = this.#chain;
+    const node = this.#node;
+    const at = this.#at;
+    const count = chain.word(node, COUNT) - 1;
+    this.#node = 0;
+    if (count === 0) {
+      chain.remove(this.#anchor, node);
+      return;
+    }
+    const start = chain.word(node, START);
+    const end = chain.word(node, END);
+    if (at - start < end - at) {
+      this.#move(node, start, at, start + ENTRY_BYTES);
+      chain.setWord(node, START, start + ENTRY_BYTES);
+    } else {
+      this.#move(node, at + ENTRY_BYTES, end, at);
+      chain.setWord(node, END, end - ENTRY_BYTES);
+    }
+    chain.setWord(node, COUNT, count);
+    if (count < FEW_ENTRIES) this.#merge(node);
+  }
+
+  /** A node without entries, with room for so many. */
+  #make(left: number, key: StreamId, entries: number): number {
+    const chain = this.#chain;
+    const bytes = NODE_HEADER + entries * ENTRY_BYTES;
+    const node = chain.make(this.#anchor, left, key, bytes);
+    chain.setWord(node, START, NODE_HEADER);
+    chain.setWord(node, END, NODE_HEADER);
+    return node;
+  }
+
+  /** Moves the second half of a node to a new one. */
+  #split(node: number): number {
+    const chain = this.#chain;
+    const half = MOST_ENTRIES >> 1;
+    const from = chain.word(node, START) + half * ENTRY_BYTES;
+    const end = chain.word(node, END);
+    this.id.readFrom(this.#arena.views[node >>> CHUNK_SHIFT], ((node & UNIT_MASK) << 3) + from);
+    const right = this.#make(node, this.id, MOST_ENTRIES);
+    this.#append(node, from, end, right);
+    chain.setWord(node, END, from);
+    chain.setWord(node, COUNT, half);
+    return right;
+  }
+
+  /** A node has become small: it and a neighbour become one, if they fit. */
+  #merge(node: number): void {
+    const chain = this.#chain;
+    const next = chain.next(node);
+    if (next !== 0 && this.#both(node, next) <= MERGED_ENTRIES) {
+      this.#join(node, next);
+      return;
+    }
+    const previous = chain.previous(node);
+    if (previous === 0 || this.#both(previous, node) > MERGED_ENTRIES) return;
+    this.#join(previous, node);
+  }
+
+  #both(left: number, right: number): number {
+    return this.#chain.word(left, COUNT) + this.#chain.word(right, COUNT);
+  }
+
+  #join(left: number, right: number): void {
+    const chain = this.#chain;
+    const bytes = this.#both(left, right) * ENTRY_BYTES + NODE_HEADER;
+    // what is small is not worth memory that may not be there
+    if (bytes > chain.capacity(left)) return;
+    this.#toFront(left);
+    this.#append(right, chain.word(right, START), chain.word(right, END), left);
+    chain.remove(this.#anchor, right);
+  }
+
+  /** Copies the entries [from, to) of a node to the end of another, which has the room. */
+  #append(source: number, from: number, to: number, target: number): void {
+    const chain = this.#chain;
+    const end = chain.word(target, END);
+    const sourceBase = (source & UNIT_MASK) << 3;
+    const words = this.#arena.words[source >>> CHUNK_SHIFT];
+    const targetWords = this.#arena.words[target >>> CHUNK_SHIFT];
+    const sourceAt = (sourceBase + from) >> 2;
+    const targetAt = (((target & UNIT_MASK) << 3) + end) >> 2;
+    const count = (to - from) >> 2;
+    for (let i = 0; i < count; i++) targetWords[targetAt + i] = words[sourceAt + i];
+    chain.setWord(target, END, end + to - from);
+    chain.setWord(target, COUNT, chain.word(target, COUNT) + (to - from) / ENTRY_BYTES);
+  }
+
+  /** Sees to it that one more entry has room at an end of the node; the node. */
+  #widen(node: number): number {
+    const chain = this.#chain;
+    const count = chain.word(node, COUNT);
+    const capacity = chain.capacity(node);
+    if (NODE_HEADER + (count + 1) * ENTRY_BYTES <= capacity) return node;
+    const entries = Math.min(MOST_ENTRIES, (count + 1) * 2);
+    return chain.move(this.#anchor, node, NODE_HEADER + entries * ENTRY_BYTES);
+  }
+
+  /** Makes room for an entry before the one at `at`, with as little moved as may be; returns where it is. */
+  #gap(node: number, at: number): number {
+    const chain = this.#chain;
+    const start = chain.word(node, START);
+    const end = chain.word(node, END);
+    const hasRoomAfter = end + ENTRY_BYTES <= chain.capacity(node);
+    const hasRoomBefore = start >= NODE_HEADER + ENTRY_BYTES;
+    if (hasRoomBefore && (!hasRoomAfter || at - start < end - at)) {
+      if (at === end && !hasRoomAfter) {
+        this.#toFront(node);
+        const moved = chain.word(node, END);
+        chain.setWord(node, END, moved + ENTRY_BYTES);
+        return moved;
+      }
+      this.#move(node, start, at, start - ENTRY_BYTES);
+      chain.setWord(node, START, start - ENTRY_BYTES);
+      return at - ENTRY_BYTES;
+    }
+    this.#move(node, at, end, at + ENTRY_BYTES);
+    chain.setWord(node, END, end + ENTRY_BYTES);
+    return at;
+  }
+
+  /** Moves all entries of a node to its front. */
+  #toFront(node: number): void {
+    const chain = this.#chain;
+    const start = chain.word(node, START);
+    const end = chain.word(node, END);
+    if (start === NODE_HEADER) return;
+    this.#move(node, start, end, NODE_HEADER);
+    chain.setWord(node, START, NODE_HEADER);
+    chain.setWord(node, END, end - start + NODE_HEADER);
+  }
+
+  /** Where the first entry of the node is whose id is not lower, or the node's end. */
+  #lowerBound(node: number, id: StreamId): number {
+    const view = this.#arena.views[node >>> CHUNK_SHIFT];
+    const start = this.#chain.word(node, START);
+    const base = ((node & UNIT_MASK) << 3) + start;
+    let low = 0;
+    let high = this.#chain.word(node, COUNT);
+    // mostly the first is asked for, or one that is added at the end
+    if (high === 0 || id.compareTo(view, base) <= 0) return start;
+    if (id.compareTo(view, base + (high - 1) * ENTRY_BYTES) > 0) return start + high * ENTRY_BYTES;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (id.compareTo(view, base + middle * ENTRY_BYTES) > 0) low = middle + 1;
+      else high = middle;
+    }
+    return start + low * ENTRY_BYTES;
+  }
+
+  /** Shows the first entry of this consumer from the position on. */
+  #show(consumer: number): boolean {
+    const chain = this.#chain;
+    let node = this.#node;
+    let at = this.#at;
+    while (node !== 0) {
+      const view = this.#arena.views[node >>> CHUNK_SHIFT];
+      const base = (node & UNIT_MASK) << 3;
+      const end = chain.word(node, END);
+      for (; at < end; at += ENTRY_BYTES) {
+        const owner = view.getUint32(base + at + CONSUMER, true);
+        if (consumer !== ANY_CONSUMER && owner !== consumer) continue;
+        this.#node = node;
+        this.#at = at;
+        this.id.readFrom(view, base + at);
+        this.deliveryCount = view.getUint32(base + at + DELIVERIES, true);
+        this.consumer = owner;
+        return true;
+      }
+      node = chain.next(node);
+      if (node !== 0) at = chain.word(node, START);
+      if (node !== 0 && chain.isBelow(this.#last, node)) break;
+    }
+    this.#node = 0;
+    return false;
+  }
+
+  /** Moves node[from, to) to node[at, …). */
+  #move(node: number, from: number, to: number, at: number): void {
+    const base = (node & UNIT_MASK) << 3;
+    this.#arena.bytes[node >>> CHUNK_SHIFT].copyWithin(base + at, base + from, base + to);
+  }
+}

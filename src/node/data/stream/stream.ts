@@ -1,0 +1,208 @@
+/**
+ * Streams: entries in the order of their ids, and groups that read them, outside of the JS heap. A stream is named by
+ * its root, which a change leaves where it is:
+ *
+ *     root    [anchor of the entries][last id, 16 bytes][highest deleted id, 16 bytes][entries added, f64]
+ *             [length][groups]
+ *
+ * Entries are in entries.ts, groups in consumer-groups.ts. A stream without entries is one.
+ *
+ * When a change throws ArenaFullError, the stream has not changed.
+ */
+import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { ConsumerGroups, GROUPS } from './consumer-groups.ts';
+import { IdChain } from './id-chain.ts';
+import { radixNodeCount } from './radix-nodes.ts';
+import { StreamEntries } from './entries.ts';
+import { StreamId } from './id.ts';
+
+const LAST_ID = 6;
+const MAX_DELETED_ID = 10;
+const ENTRIES_ADDED = 14;
+const LENGTH = 16;
+const ROOT_BYTES = 72;
+
+/** A stream is small when its entries are in one node and take no more, each for itself. */
+const MOST_SMALL_BYTES = 6 * 1024;
+/** MEMORY USAGE looks at so many nodes and takes the others to be like them. */
+const MOST_SAMPLED = 256;
+/** In the cursor of a compaction: which part it is in, 0 for the entries, and the place there. */
+const PART = 2 ** 32;
+
+export class Stream {
+  /** Of the open stream. */
+  readonly lastId = new StreamId();
+  readonly maxDeletedId = new StreamId();
+  readonly entries: StreamEntries;
+  readonly groups: ConsumerGroups;
+  /** Where the stream that was changed last is. */
+  root = 0;
+
+  readonly #arena: Arena;
+  readonly #chain: IdChain;
+
+  constructor(arena: Arena) {
+    this.#arena = arena;
+    this.#chain = new IdChain(arena);
+    this.entries = new StreamEntries(arena, this.#chain);
+    this.groups = new ConsumerGroups(arena, this.#chain);
+  }
+
+  /** A new stream without entries. */
+  create(): number {
+    const root = this.#arena.alloc(ROOT_BYTES);
+    for (let i = 0; i < ROOT_BYTES >> 2; i++) this.#chain.setWord(root, i, 0);
+    this.root = root;
+    return root;
+  }
+
+  /** Reading is about this stream. */
+  open(root: number): void {
+    this.root = root;
+    const view = this.#arena.views[root >>> CHUNK_SHIFT];
+    const at = (root & UNIT_MASK) << 3;
+    this.lastId.readFrom(view, at + LAST_ID * 4);
+    this.maxDeletedId.readFrom(view, at + MAX_DELETED_ID * 4);
+    this.entries.open(root);
+    this.groups.open(root);
+  }
+
+  /** What is in the open one: itself, its entries, its groups, their consumers and pending entries. */
+  get size(): number {
+    return 1 + this.length + this.groups.size;
+  }
+
+  /** Entries of the open one. */
+  get length(): number {
+    return this.#chain.word(this.root, LENGTH);
+  }
+
+  get entriesAdded(): number {
+    const { root } = this;
+    const at = ((root & UNIT_MASK) << 3) + ENTRIES_ADDED * 4;
+    return this.#arena.views[root >>> CHUNK_SHIFT].getFloat64(at, true);
+  }
+
+  get nodeCount(): number {
+    return this.#chain.nodeCount(this.root);
+  }
+
+  /** Nodes of the tree in which Redis would keep these; see radix-nodes.ts. */
+  get radixNodeCount(): number {
+    return radixNodeCount(this.#arena, this.#chain, this.root);
+  }
+
+  // Changes of the open stream.
+
+  /** Adds an entry whose content is bytes[start, end) (entries.ts); false when its id is there. */
+  put(id: StreamId, bytes: Uint8Array, start: number, end: number): boolean {
+    const { root } = this;
+    if (!this.entries.put(root, id, bytes, start, end)) return false;
+    this.#chain.setWord(root, LENGTH, this.length + 1);
+    return true;
+  }
+
+  /** Removes the entry gone to. */
+  removeEntry(): void {
+    this.entries.remove();
+    this.#chain.setWord(this.root, LENGTH, this.length - 1);
+  }
+
+  removeFirst(count: number): void {
+    this.entries.removeFirst(this.root, count);
+    this.#chain.setWord(this.root, LENGTH, this.length - count);
+  }
+
+  setIds(lastId: StreamId, entriesAdded: number, maxDeletedId: StreamId): void {
+    const { root } = this;
+    const view = this.#arena.views[root >>> CHUNK_SHIFT];
+    const at = (root & UNIT_MASK) << 3;
+    lastId.writeTo(view, at + LAST_ID * 4);
+    maxDeletedId.writeTo(view, at + MAX_DELETED_ID * 4);
+    view.setFloat64(at + ENTRIES_ADDED * 4, entriesAdded, true);
+    this.lastId.copyFrom(lastId);
+    this.maxDeletedId.copyFrom(maxDeletedId);
+  }
+
+  // What is done to any collection.
+
+  isPacked(root: number): boolean {
+    const chain = this.#chain;
+    return (
+      chain.word(root, GROUPS) === 0 &&
+      chain.nodeCount(root) <= 1 &&
+      this.entries.fullBytes(root) <= MOST_SMALL_BYTES
+    );
+  }
+
+  /** An equal stream that shares nothing with this one. */
+  copy(root: number): number {
+    const copy = this.create();
+    const words = this.#arena.words[root >>> CHUNK_SHIFT];
+    const at = (root & UNIT_MASK) << 1;
+    for (let i = LAST_ID; i < GROUPS; i++) this.#chain.setWord(copy, i, words[at + i]);
+    try {
+      this.#chain.copy(root, copy);
+      this.groups.copy(root, copy);
+    } catch (error) {
+      this.freeSlice(copy, Infinity);
+      throw error;
+    }
+    return copy;
+  }
+
+  /** Frees about `maxElements`; what is left is a root to be freed further, 0 when nothing is. */
+  freeSlice(root: number, maxElements: number): number {
+    const left = this.#chain.freeSlice(root, maxElements);
+    if (this.#chain.nodeCount(root) > 0) return root;
+    this.groups.freeSlice(root, left);
+    if (this.#chain.word(root, GROUPS) !== 0) return root;
+    this.#arena.free(root);
+    return 0;
+  }
+
+  memoryBytes(root: number): number {
+    const entries = this.#chain.memoryBytes(root, MOST_SAMPLED);
+    return this.#arena.capacity(root) + entries + this.groups.memoryBytes(root);
+  }
+
+  /**
+   * Moves blocks that lie in sparse places, as far as about `maxElements` elements cost; returns the cursor to go on
+   * with, 0 when the stream is through; begins with 0.
+   */
+  compactSlice(root: number, cursor: number, maxElements: number): number {
+    this.root = root;
+    try {
+      return this.#compact(cursor, maxElements);
+    } catch (error) {
+      // no memory to move to: it stays where it is
+      if (error instanceof ArenaFullError) return 0;
+      throw error;
+    }
+  }
+
+  #compact(cursor: number, most: number): number {
+    if (cursor === 0 && this.#arena.isSparse(this.root)) this.#moveRoot();
+    const { root } = this;
+    const part = Math.floor(cursor / PART);
+    const place = cursor % PART;
+    const groups = this.groups.countIn(root);
+    if (part > groups) return 0;
+    const next =
+      part === 0
+        ? this.#chain.compactSlice(root, place, most)
+        : this.groups.compactSlice(root, part - 1, place, most);
+    if (next !== 0) return part * PART + next;
+    return part === groups ? 0 : (part + 1) * PART;
+  }
+
+  #moveRoot(): void {
+    const { root } = this;
+    const next = this.#arena.alloc(ROOT_BYTES);
+    for (let i = 0; i < ROOT_BYTES >> 2; i++) {
+      this.#chain.setWord(next, i, this.#chain.word(root, i));
+    }
+    this.#arena.free(root);
+    this.root = next;
+  }
+}

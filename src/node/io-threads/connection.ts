@@ -1,0 +1,161 @@
+/** A client's connection as the command thread has it while a porter has its socket. */
+import { invariant } from '#base/invariant.ts';
+import type { ConnectionIdentity } from '#node/net/connection.ts';
+import type { HeldConnection } from '#node/net/client-socket.ts';
+import { PENDING_WRITE_BYTES } from '#node/net/raw-stream.ts';
+import type { ClientHandler } from '#node/shard/ports.ts';
+import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
+
+/**
+ * After so many bytes the porter is asked whether the kernel has taken them. Who has fewer that were not asked for
+ * counts as one who takes what he is sent.
+ */
+const ASK_BYTES = 16 * 1024;
+const NOTHING = new Uint8Array(0);
+
+export interface PorterConnectionOptions extends Opened, ConnectionIdentity {
+  /** Tells the porter of this connection. */
+  readonly tell: (kind: number, bytes: Uint8Array, start: number, end: number) => void;
+}
+
+export class PorterConnection implements HeldConnection {
+  readonly id: number;
+  readonly remoteAddress: string;
+  readonly localAddress: string;
+  readonly fd: number;
+  readonly tls: boolean;
+  readonly listener: string;
+  readonly passedOnBy = null;
+  readonly gone: Promise<void>;
+  hasEnded = false;
+  readonly #stats: PorterConnectionOptions['stats'];
+  readonly #tell: PorterConnectionOptions['tell'];
+  #state: 'open' | 'closing' | 'closed' = 'open';
+  #handler: ClientHandler | null = null;
+  #onGone = (): void => undefined;
+  #onDismissed = (): void => this.close();
+  #resolveGone = (): void => undefined;
+  /** Bytes of which the porter has not said that the kernel has them. */
+  #unconfirmed = 0;
+  /** So many of them it was asked for; 0: it was not. */
+  #asked = 0;
+  /** The same two counts in writes. */
+  #unconfirmedWrites = 0;
+  #askedWrites = 0;
+
+  constructor(options: PorterConnectionOptions) {
+    this.id = options.id;
+    this.remoteAddress = options.remoteAddress;
+    this.localAddress = options.localAddress;
+    this.fd = options.fd;
+    this.tls = options.tls;
+    this.listener = options.listener;
+    this.#stats = options.stats;
+    this.#tell = options.tell;
+    this.gone = new Promise((resolve) => {
+      this.#resolveGone = resolve;
+    });
+  }
+
+  begin(handler: ClientHandler, onGone: () => void): void {
+    invariant(this.#handler === null, 'a connection begins once');
+    this.#handler = handler;
+    this.#onGone = onGone;
+  }
+
+  follow(handler: ClientHandler, onDismissed: () => void): void {
+    this.#handler = handler;
+    this.#onDismissed = onDismissed;
+  }
+
+  send(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#state !== 'open' || end <= start) return;
+    this.#stats.outputBytes += end - start;
+    this.#tell(BYTES, bytes, start, end);
+    this.#unconfirmed += end - start;
+    this.#unconfirmedWrites++;
+    if (this.#asked === 0 && this.#unconfirmed > ASK_BYTES) this.#ask();
+  }
+
+  get bufferedBytes(): number {
+    return this.#asked === 0 ? 0 : this.#unconfirmed;
+  }
+
+  get memoryBytes(): number {
+    return this.#asked === 0
+      ? 0
+      : this.#unconfirmed + this.#unconfirmedWrites * PENDING_WRITE_BYTES;
+  }
+
+  close(): void {
+    if (this.#state !== 'open') return;
+    this.#state = 'closing';
+    this.#say(CLOSE);
+  }
+
+  destroy(): void {
+    if (this.#state === 'closed') return;
+    this.#state = 'closing';
+    this.#say(DESTROY);
+  }
+
+  finish(): void {
+    if (this.#state === 'open') this.#say(FINISH);
+  }
+
+  dismiss(): void {
+    this.#onDismissed();
+  }
+
+  pause(): void {
+    if (this.#state === 'open') this.#say(PAUSE);
+  }
+
+  resume(): void {
+    if (this.#state === 'open') this.#say(RESUME);
+  }
+
+  // What the porter tells.
+
+  /** bytes[start, end) arrived. */
+  received(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#state !== 'open') return;
+    this.#stats.inputBytes += end - start;
+    this.#handler?.data(bytes, start, end);
+  }
+
+  /** The kernel has what was asked for. */
+  taken(): void {
+    this.#unconfirmed -= this.#asked;
+    this.#unconfirmedWrites -= this.#askedWrites;
+    this.#asked = 0;
+    if (this.#state !== 'open') return;
+    if (this.#unconfirmed > ASK_BYTES) this.#ask();
+    else this.#handler?.drained();
+  }
+
+  ended(): void {
+    this.hasEnded = true;
+    if (this.#state !== 'open') return;
+    if (this.#handler?.ended) this.#handler.ended();
+    else this.close();
+  }
+
+  /** The last that is heard, also when the porter is gone. */
+  closed(): void {
+    this.#state = 'closed';
+    this.#onGone();
+    this.#handler?.closed();
+    this.#resolveGone();
+  }
+
+  #ask(): void {
+    this.#asked = this.#unconfirmed;
+    this.#askedWrites = this.#unconfirmedWrites;
+    this.#say(ASK);
+  }
+
+  #say(kind: number): void {
+    this.#tell(kind, NOTHING, 0, 0);
+  }
+}

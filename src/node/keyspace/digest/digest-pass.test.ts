@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import { ByteWriter } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { LARGE_TYPES, makeLarge } from '#node/keyspace/testing/large-value.ts';
+import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
+
+const ALL = [0, SLOT_COUNT - 1] as const;
+/** Enough for the digest of a value to be kept. */
+const ELEMENTS = 2100;
+const STEP_BYTES = 16_000;
+
+/** Of a copy that nothing was ever kept for, made in one go. */
+function digestAnew({ keyspace }: Driver): string {
+  const out = new ByteWriter();
+  keyspace.copySlots(...ALL, out).step(Infinity);
+  const other = new Driver('replica', [3, 4]).keyspace;
+  other.apply(out.bytes, 0, out.length);
+  return other.digest();
+}
+
+function stepsOfPass({ keyspace }: Driver, between?: (step: number) => void): number {
+  const pass = keyspace.digestAhead(...ALL);
+  let steps = 1;
+  for (; !pass.step(STEP_BYTES); steps++) between?.(steps);
+  return steps;
+}
+
+test.each(LARGE_TYPES)('a large %s is digested in steps, and once while others change', (type) => {
+  const driver = new Driver('primary');
+  makeLarge(driver, 'large', type, ELEMENTS);
+  expect(stepsOfPass(driver, (step) => driver.set('{large}beside', `${step}`))).toBeGreaterThan(10);
+  expect(stepsOfPass(driver)).toBe(1);
+  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+});
+
+test('the digest of a large value does not outlast a change of it', () => {
+  const driver = new Driver('primary');
+  makeLarge(driver, 'large', 'hash', ELEMENTS);
+  stepsOfPass(driver);
+  driver.hashSet('large', 'e0', 'other');
+  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+});
+
+test('a pass ends though what it is at changes all the time', () => {
+  const driver = new Driver('primary');
+  makeLarge(driver, 'large', 'hash', ELEMENTS);
+  for (let i = 0; i < 1000; i++) driver.set(`{large}${i}`, 'small');
+  stepsOfPass(driver, (step) => {
+    expect(step).toBeLessThan(20);
+    driver.hashSet('large', `e${step}`, 'other');
+  });
+  expect(driver.keyspace.digestOf(...ALL)).toBe(digestAnew(driver));
+});
+
+test('nothing is kept of a value in whose place an undo puts another', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  makeLarge(driver, 'large', 'set', ELEMENTS);
+  const digest = keyspace.digestOf(...ALL);
+  const committed = keyspace.openBatch++;
+  keyspace.committed(committed);
+  keyspace.flushAll();
+  makeLarge(driver, 'large', 'string', ELEMENTS);
+  expect(keyspace.digestOf(...ALL)).not.toBe(digest);
+  expect(keyspace.undo(committed)).toBe(true);
+  expect(keyspace.digestOf(...ALL)).toBe(digest);
+});
+
+test.each([1, 2])(
+  'a digest that was made ahead is that of the keys as they are (seed %i)',
+  (seed) => {
+    const random = new Prng(seed);
+    const driver = new Driver('primary');
+    const { keyspace } = driver;
+    const changes = new RandomChanges(driver, random, { keys: 3, elements: 400, drops: true });
+    for (let round = 0; round < 12; round++) {
+      makeLarge(driver, `k${random.below(3)}`, LARGE_TYPES[round % LARGE_TYPES.length], ELEMENTS);
+      changes.adopt();
+      stepsOfPass(driver, () => {
+        if (random.chance(0.05)) changes.change();
+        if (!random.chance(0.01)) return;
+        expect(keyspace.digest()).toBe(digestAnew(driver));
+      });
+      for (let left = random.below(4); left > 0; left--) changes.change();
+      const digest = keyspace.digestOf(...ALL);
+      expect({ round, digest }).toEqual({ round, digest: digestAnew(driver) });
+    }
+  },
+);

@@ -1,0 +1,102 @@
+/**
+ * Goes once over some slots, in steps between commands, and digests what has changed in them (digest.ts): after that
+ * their digest costs only what has changed since. What changes while its turn is on is left, so a pass always ends.
+ *
+ * Invariant: of two unfinished passes over a slot only the later one goes on.
+ */
+import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { ContentDigest } from './content-digest.ts';
+import { TYPE_STRING } from '#node/keyspace/record.ts';
+import type { Store } from '#node/keyspace/store.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import { type ValueDigest, VISIT_BYTES } from './value-digest.ts';
+
+/** Records that are looked for at a time. */
+const FOUND_AT_ONCE = 64;
+/** What a packed collection counts as. */
+const PACKED_BYTES = 2048;
+/** The digest of a value that has cost less is not worth its memory. */
+const KEPT_FROM_BYTES = 256 * 1024;
+
+export class DigestPass {
+  readonly #store: Store;
+  readonly #last: number;
+  #slot: number;
+  #isBegun = false;
+  /** Keys of the slot from this hash on are still to be found; -1: none. */
+  #hash = 0;
+  /** Large values that were found and are not digested yet; the last one is under way. */
+  readonly #large: string[] = [];
+  #value: ValueDigest | null = null;
+  readonly #content = new ContentDigest();
+  #leftBytes = 0;
+
+  constructor(store: Store, first: number, last: number) {
+    this.#store = store;
+    this.#slot = first;
+    this.#last = last;
+  }
+
+  /** Digests about so many bytes; true when the pass is over. */
+  step(maxBytes: number): boolean {
+    const { digest, table, index } = this.#store;
+    this.#leftBytes = maxBytes;
+    while (this.#slot <= this.#last && this.#leftBytes > 0) {
+      if (!this.#isBegun) {
+        this.#isBegun = digest.beginSlot(this.#slot);
+        if (!this.#isBegun) this.#slot++;
+      } else if (this.#large.length > 0) {
+        this.#digestLarge();
+      } else if (this.#hash >= 0) {
+        const next = table.scan(index.rootOf(this.#slot), this.#hash, FOUND_AT_ONCE, this.#found);
+        this.#hash = next === 0 ? -1 : next;
+      } else {
+        digest.endSlot(this.#slot++, this.#content);
+        this.#content.clear();
+        this.#isBegun = false;
+        this.#hash = 0;
+      }
+    }
+    return this.#slot > this.#last;
+  }
+
+  readonly #found = (record: number): void => {
+    const { reader, index } = this.#store;
+    reader.read(record, index.heap);
+    const { key, type } = reader;
+    this.#leftBytes -= VISIT_BYTES + key.length;
+    if (reader.isLarge) {
+      this.#large.push(latin1(key.bytes, key.start, key.end));
+      return;
+    }
+    this.#content.begin(type, reader.expiresAtMs, key);
+    DECLARATIONS[type].give(reader, this.#content);
+    this.#leftBytes -= type === TYPE_STRING ? reader.value.length : PACKED_BYTES;
+  };
+
+  #digestLarge(): void {
+    const store = this.#store;
+    const { reader, digest } = store;
+    const name = this.#large[this.#large.length - 1];
+    const record = store.locateUnchecked(fromLatin1(name), 0, name.length);
+    if (record !== 0) reader.read(record, store.index.heap);
+    if (record !== 0 && reader.isLarge) {
+      const value = digest.ofValue(store.slot, store.hash, name);
+      // it is another one than in the last step when the key has changed
+      this.#value ??= value;
+      if (value === this.#value && !this.#goOn(value)) return;
+      if (value.bytes < KEPT_FROM_BYTES) digest.forgetValue(store.slot, store.hash);
+    }
+    this.#large.pop();
+    this.#value = null;
+  }
+
+  /** True when all of the value is added. */
+  #goOn(value: ValueDigest): boolean {
+    const { bytes } = value;
+    if (!value.isDone) value.step(this.#store.reader, this.#leftBytes);
+    this.#leftBytes -= value.bytes - bytes;
+    if (value.isDone) this.#content.addSum(value.content.sum);
+    return value.isDone;
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * The digest of the keyspace (content-digest.ts), kept by slot, and by itself for libraries of functions. The keys that
+ * lie aside (transfer/staged-keys.ts) have one of their own.
+ *
+ * The sum of each slot is kept with a mark that is set when the slot changes, so asking again costs only as much
+ * as has changed. A pass (digest-pass.ts) also leaves the sums of large values, which outlast changes of other keys.
+ *
+ * Invariants: a slot without a mark has the digest that is kept for it; nothing is kept of a value that has changed.
+ */
+import { TABLE_COUNT } from '#node/keyspace/databases.ts';
+import { ContentDigest, digestText } from './content-digest.ts';
+import { DigestPass } from './digest-pass.ts';
+import type { Store } from '#node/keyspace/store.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import { ValueDigest } from './value-digest.ts';
+
+const WORDS = 4;
+const CHANGED = 1;
+/** A pass is at it; whoever changes it meanwhile puts {@link CHANGED} in the place of that. */
+const UNDER_WAY = 2;
+
+export class Digest {
+  /** 0 for each slot that was digested since it has changed. */
+  readonly #dirty = new Uint8Array(TABLE_COUNT);
+  readonly #store: Store;
+  readonly #slots = new Int32Array(TABLE_COUNT * WORDS);
+  readonly #total = new Int32Array(WORDS);
+  readonly #content = new ContentDigest();
+  /** By slot, and by the hash of the key. */
+  readonly #values = new Map<number, Map<number, ValueDigest>>();
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /** Everything has been deleted. */
+  forget(): void {
+    this.#dirty.fill(0);
+    this.#slots.fill(0);
+    this.#total.fill(0);
+    this.#values.clear();
+  }
+
+  markAll(): void {
+    this.#dirty.fill(CHANGED);
+    this.#values.clear();
+  }
+
+  /** Any key of the slot may have changed. */
+  markSlot(slot: number): void {
+    this.#dirty[slot] = CHANGED;
+    this.#values.delete(slot);
+  }
+
+  /** The key of this hash has changed, come or gone. */
+  markKey(slot: number, hash: number): void {
+    this.#dirty[slot] = CHANGED;
+    if (this.#values.size > 0) this.forgetValue(slot, hash);
+  }
+
+  /** 32 lower-case hexadecimal digits; all zero for an empty keyspace. */
+  text(): string {
+    const dirty = this.#dirty;
+    for (const mark of [CHANGED, UNDER_WAY]) {
+      for (let slot = dirty.indexOf(mark); slot >= 0; slot = dirty.indexOf(mark, slot + 1)) {
+        this.#digestSlot(slot);
+      }
+    }
+    const { digest: libraries } = this.#store.libraries;
+    return digestText(this.#total.map((sum, word) => sum ^ libraries[word]));
+  }
+
+  /** As {@link text}, of the keys in some slots alone. */
+  textOf(first: number, last: number): string {
+    new DigestPass(this.#store, first, last).step(Infinity);
+    const sum = new Int32Array(WORDS);
+    for (let slot = first; slot <= last; slot++) {
+      for (let word = 0; word < WORDS; word++) sum[word] ^= this.#slots[slot * WORDS + word];
+    }
+    return digestText(sum);
+  }
+
+  /** A pass comes to a slot; false when there is nothing to do. */
+  beginSlot(slot: number): boolean {
+    if (this.#dirty[slot] === 0) return false;
+    this.#dirty[slot] = UNDER_WAY;
+    return true;
+  }
+
+  /** What the pass has found counts unless the slot has changed meanwhile. */
+  endSlot(slot: number, content: ContentDigest): void {
+    if (this.#dirty[slot] === UNDER_WAY) this.#keep(slot, content);
+  }
+
+  /** What is digested of a large value since its key has changed. */
+  ofValue(slot: number, hash: number, name: string): ValueDigest {
+    const values = this.#values.get(slot) ?? new Map<number, ValueDigest>();
+    const known = values.get(hash);
+    if (known?.name === name) return known;
+    const value = new ValueDigest(name);
+    this.#values.set(slot, values.set(hash, value));
+    return value;
+  }
+
+  forgetValue(slot: number, hash: number): void {
+    const values = this.#values.get(slot);
+    if (values?.delete(hash) === true && values.size === 0) this.#values.delete(slot);
+  }
+
+  #digestSlot(slot: number): void {
+    const { table, index } = this.#store;
+    const content = this.#content;
+    content.clear();
+    table.begin(index.rootOf(slot));
+    for (let record = table.next(); record !== 0; record = table.next()) this.#add(record, content);
+    this.#keep(slot, content);
+  }
+
+  #add(record: number, content: ContentDigest): void {
+    const { index, reader } = this.#store;
+    reader.read(record, index.heap);
+    content.begin(reader.type, reader.expiresAtMs, reader.key);
+    DECLARATIONS[reader.type].give(reader, content);
+  }
+
+  #keep(slot: number, content: ContentDigest): void {
+    for (let word = 0; word < WORDS; word++) {
+      const at = slot * WORDS + word;
+      this.#total[word] ^= this.#slots[at] ^ content.sum[word];
+      this.#slots[at] = content.sum[word];
+    }
+    this.#dirty[slot] = 0;
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Looks ahead over effects that are about to be applied, as keyspace/prefetch.ts does over commands: it goes from
+ * effect
+ * to effect, but reads no more of each than its key.
+ */
+import { LebReader } from '#base/leb.ts';
+import { EFFECT, isEffect, skipOperands } from './effects.ts';
+import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
+import type { Store } from '#node/keyspace/store.ts';
+
+export class EffectsAhead {
+  readonly #store: Store;
+  readonly #reader = new LebReader();
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /**
+   * Prefetches the keys of the next effects in bytes[at, end) and returns where those effects end. It stops before an
+   * effect that is unknown or truncated, so all effects up to the returned position are complete.
+   */
+  read(bytes: Uint8Array, at: number, end: number): number {
+    const { ahead, index } = this.#store;
+    const reader = this.#reader;
+    reader.bytes = bytes;
+    reader.at = at;
+    ahead.begin(bytes);
+    let completeTo = at;
+    for (let left = MOST_KEYS_AHEAD; left > 0 && reader.at < end; left--) {
+      const op = bytes[reader.at++];
+      if (!isEffect(op)) break;
+      const length = op === EFFECT.flushAll ? 0 : reader.read();
+      const hasKey = op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
+      const start = reader.at;
+      if (hasKey) {
+        reader.at += length;
+        skipOperands(reader, op);
+      }
+      // NaN too
+      if (!(reader.at <= end)) break;
+      if (hasKey) ahead.add(index, start, start + length);
+      completeTo = reader.at;
+    }
+    ahead.read();
+    return completeTo;
+  }
+}

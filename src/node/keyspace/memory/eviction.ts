@@ -1,0 +1,261 @@
+/**
+ * Which keys go when memory ends (`maxmemory-policy`). A primary deletes them and logs that as it does any delete, so
+ * replicas never choose.
+ *
+ * Of some keys by chance those that are used least are remembered, and the worst of all remembered goes, if it has not
+ * been used since: so a few samples for each eviction come near to the order of all keys. They are remembered by slot
+ * and hash, since records move. Nothing is allocated.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { Prng } from '#base/prng.ts';
+import { PLACES_TABLE, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import type { SlotIndex } from '#node/keyspace/slot-index.ts';
+import type { Store } from '#node/keyspace/store.ts';
+
+export const EVICTION_POLICIES = [
+  'volatile-lru',
+  'volatile-lfu',
+  'volatile-random',
+  'volatile-ttl',
+  'allkeys-lru',
+  'allkeys-lfu',
+  'allkeys-random',
+  'noeviction',
+] as const;
+
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+
+/** Keys that are remembered. */
+const REMEMBERED = 16;
+/** How many keys each slot has is looked at once in so many samples. */
+const SAMPLES_BY_ONE_COUNT = 4096;
+/** Slots that have become empty, and records of slots that are gone, are passed over. */
+const MOST_ATTEMPTS = 64;
+
+export interface EvictionRules {
+  readonly policy: EvictionPolicy;
+  /** Keys that are looked at for each that goes. */
+  readonly samples: number;
+  /** `lfu-log-factor` and `lfu-decay-time`: see access-times.ts. */
+  readonly logFactor: number;
+  readonly decayMinutes: number;
+}
+
+/** Is this, which somebody has written, a policy? */
+export function isEvictionPolicy(name: string): name is EvictionPolicy {
+  return (EVICTION_POLICIES as readonly string[]).includes(name);
+}
+
+export class Eviction {
+  readonly #store: Store;
+  readonly #statistics: { evicted: number };
+  #samples = 5;
+  readonly #random: Prng;
+  #policy: EvictionPolicy = 'noeviction';
+  /** Only keys with an expiry go. */
+  #onlyVolatile = false;
+
+  // The remembered keys, by how much they are out of use, the worst last.
+  readonly #disuses = new Float64Array(REMEMBERED);
+  readonly #slots = new Int32Array(REMEMBERED);
+  readonly #hashes = new Int32Array(REMEMBERED);
+  #count = 0;
+
+  /** How many keys there are in a slot and all before it, as of some samples ago. */
+  readonly #sums = new Int32Array(TABLE_COUNT);
+  #index: SlotIndex | null = null;
+  #samplesLeft = 0;
+
+  /** The slot of the record that was sampled. */
+  #slot = 0;
+  readonly #key = new ByteRange();
+  readonly #place = new Int32Array(1);
+  readonly #hash = new Int32Array(1);
+
+  /** @param statistics counts the keys that went. */
+  constructor(store: Store, statistics: { evicted: number }, seed: number) {
+    this.#store = store;
+    this.#statistics = statistics;
+    this.#random = new Prng(seed);
+  }
+
+  /** No key may go. */
+  get isOff(): boolean {
+    return this.#policy === 'noeviction';
+  }
+
+  set rules({ policy, samples, logFactor, decayMinutes }: EvictionRules) {
+    const { accessTimes } = this.#store;
+    accessTimes.logFactor = logFactor;
+    accessTimes.decayMinutes = decayMinutes;
+    this.#samples = Math.max(1, samples);
+    if (policy === this.#policy) return;
+    this.#policy = policy;
+    this.#onlyVolatile = policy.startsWith('volatile');
+    this.#count = 0;
+    accessTimes.counting = policy.endsWith('lfu');
+  }
+
+  /** Deletes up to `most` keys, until all take no more than `limitBytes`; false when there is none that may go. */
+  slice(limitBytes: number, most: number): boolean {
+    const { memory } = this.#store;
+    for (let left = most; left > 0 && memory.usedBytes > limitBytes; left--) {
+      if (!this.#evictOne()) return false;
+    }
+    return true;
+  }
+
+  #evictOne(): boolean {
+    if (this.#choose() === 0) return false;
+    this.#statistics.evicted++;
+    this.#store.removeFor(EFFECT.delete, 'evicted');
+    return true;
+  }
+
+  /** Goes to the record that is to go; 0 when there is none. */
+  #choose(): number {
+    const { index } = this.#store;
+    const keyCount = index.size - index.counts[PLACES_TABLE];
+    if ((this.#onlyVolatile ? index.expiringCount : keyCount) === 0) return 0;
+    switch (this.#policy) {
+      case 'noeviction':
+        return 0;
+      case 'volatile-ttl':
+        return this.#goToFirstDue();
+      case 'allkeys-random':
+      case 'volatile-random':
+        return this.#goToAny();
+      default:
+        return this.#goToWorst();
+    }
+  }
+
+  #goToAny(): number {
+    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+      const record = this.#sample();
+      if (record !== 0 && this.#goTo(record)) return record;
+    }
+    return 0;
+  }
+
+  #goToFirstDue(): number {
+    const store = this.#store;
+    while (store.goToDue(Infinity)) {
+      if (store.record === 0) continue;
+      if (store.expiryOf(store.record) !== 0) return store.record;
+      // of this one only fields expire, and it stays the first
+      break;
+    }
+    return this.#goToWorst();
+  }
+
+  /** Goes to a record; false when its slot was dropped: then it is in the heap, and nowhere else. */
+  #goTo(record: number): boolean {
+    const store = this.#store;
+    const key = this.#key;
+    store.records.keyOf(record, key);
+    store.forget();
+    return store.locateUnchecked(key.bytes, key.start, key.end) === record;
+  }
+
+  #goToWorst(): number {
+    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+      for (let i = 0; i < this.#samples; i++) this.#remember(this.#sample());
+      while (this.#count > 0) {
+        const at = --this.#count;
+        const record = this.#find(this.#slots[at], this.#hashes[at]);
+        if (record === 0 || this.#disuseOf(record) < this.#disuses[at]) continue;
+        if (this.#goTo(record)) return record;
+      }
+    }
+    return 0;
+  }
+
+  /** The record in the slot whose key has this hash, 0 when there is none that may go. */
+  #find(slot: number, hash: number): number {
+    const { table, index } = this.#store;
+    this.#place[0] = index.rootOf(slot);
+    this.#hash[0] = hash;
+    table.findAhead(this.#place, this.#hash, 1);
+    const [record] = this.#place;
+    const mayGo = record !== 0 && (!this.#onlyVolatile || this.#store.expiryOf(record) !== 0);
+    return mayGo ? record : 0;
+  }
+
+  #disuseOf(record: number): number {
+    if (this.#policy === 'volatile-ttl') return -this.#store.expiryOf(record);
+    return this.#store.accessTimes.disuseOf(record);
+  }
+
+  /** Takes the place of a remembered one that is used more, unless it is remembered itself. */
+  #remember(record: number): void {
+    if (record === 0) return;
+    const disuse = this.#disuseOf(record);
+    const disuses = this.#disuses;
+    const slots = this.#slots;
+    const hashes = this.#hashes;
+    if (this.#count === REMEMBERED && disuse <= disuses[0]) return;
+    const hash = this.#store.table.entryHash(record);
+    const slot = this.#slot;
+    for (let i = 0; i < this.#count; i++) if (hashes[i] === hash && slots[i] === slot) return;
+    let at: number;
+    if (this.#count < REMEMBERED) {
+      for (at = this.#count++; at > 0 && disuses[at - 1] > disuse; at--) this.#move(at - 1, at);
+    } else {
+      for (at = 0; at + 1 < REMEMBERED && disuses[at + 1] < disuse; at++) this.#move(at + 1, at);
+    }
+    disuses[at] = disuse;
+    slots[at] = slot;
+    hashes[at] = hash;
+  }
+
+  #move(from: number, to: number): void {
+    this.#disuses[to] = this.#disuses[from];
+    this.#slots[to] = this.#slots[from];
+    this.#hashes[to] = this.#hashes[from];
+  }
+
+  /** Some record that may go, each about as likely as any other; 0 for none. Its slot is in `#slot`. */
+  #sample(): number {
+    const { table, index, records } = this.#store;
+    const random = this.#random;
+    if (this.#onlyVolatile) {
+      const { heap } = index;
+      if (heap.size === 0) return 0;
+      const record = heap.recordAt(random.below(heap.size));
+      if (this.#store.expiryOf(record) === 0) return 0;
+      const key = this.#key;
+      records.keyOf(record, key);
+      this.#slot = tableOf(key.bytes, key.start, key.end);
+      return record;
+    }
+    if (this.#samplesLeft === 0 || this.#index !== index) this.#countKeys();
+    this.#samplesLeft--;
+    const sums = this.#sums;
+    const wanted = random.below(Math.max(1, sums[TABLE_COUNT - 1]));
+    let low = 0;
+    let high = TABLE_COUNT - 1;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (sums[middle] > wanted) high = middle;
+      else low = middle + 1;
+    }
+    this.#slot = low;
+    const record = table.random(index.rootOf(low), random);
+    if (record === 0) this.#samplesLeft = 0;
+    return record;
+  }
+
+  #countKeys(): void {
+    const { index } = this.#store;
+    this.#index = index;
+    this.#samplesLeft = SAMPLES_BY_ONE_COUNT;
+    let sum = 0;
+    for (let slot = 0; slot < TABLE_COUNT; slot++) {
+      // which place holds which database is no key, and stays
+      if (slot !== PLACES_TABLE) sum += index.counts[slot];
+      this.#sums[slot] = sum;
+    }
+  }
+}

@@ -1,0 +1,329 @@
+/**
+ * FLUSHALL, FLUSHDB and slot drops: what goes is put aside as it is, in a step that does not depend on how much it is,
+ * and freed in slices; or put back, when the change is undone. A walk goes on over what it has not passed of it.
+ */
+import type { ByteRange } from '#base/byte-range.ts';
+import { invariant } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { endOfTables, firstTableOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import { SlotIndex, TABLE_ROOT_BYTES } from '#node/keyspace/slot-index.ts';
+import type { Store } from '#node/keyspace/store.ts';
+import type { DroppedPart } from '#node/keyspace/effects/undo-log.ts';
+
+const NO_KEYS = new Int32Array(TABLE_COUNT);
+
+/** Deletes all keys; every key, there or not, becomes a hazard. */
+export function flushAll(store: Store): void {
+  store.watches.manyChanged();
+  // keys aside may be taken that this has deleted already: they go where the others are
+  if (store.index.size > 0 || (store.recording && store.beside !== null)) putAsideAll(store);
+  if (!store.recording) return;
+  if (!store.undo.possible) {
+    const { undo, hazards, openBatch } = store;
+    const inFlight = undo.lostFlushes.filter((batch) => batch > hazards.committedIndex);
+    undo.lostFlushes = [...inFlight, openBatch];
+  }
+  store.hazards.raiseAll(store.openBatch);
+  store.awaitedBatch = store.openBatch;
+  store.recorder.flushAll();
+}
+
+function putAsideAll(store: Store): void {
+  const { index, arena } = store;
+  tellWatches(store, 0, TABLE_COUNT, false);
+  const deadBytes = store.memory.ofKeys(index.size);
+  store.index = new SlotIndex(arena, store.table);
+  index.heap.use = 'kept';
+  store.forget();
+  store.digest.forget();
+  putAside(store, partOf(store, index, deadBytes));
+}
+
+/** All of an index. */
+function partOf({ openBatch: number }: Store, index: SlotIndex, deadBytes: number): DroppedPart {
+  const { roots: root, counts, expiring, heap } = index;
+  return { number, index, first: 0, root, counts, expiring, heap, due: [], deadBytes };
+}
+
+/** Deletes all keys of the slot, which becomes a hazard as a whole; returns how many there were. */
+export function dropSlot(store: Store, slot: number): number {
+  const count = dropTables(store, slot, slot, slot + 1);
+  if (store.recording) store.hazards.raiseSlot(slot, store.openBatch);
+  return count;
+}
+
+/** Deletes all keys of the database in this place. */
+export function dropDatabase(store: Store, place: number): void {
+  dropTables(store, SLOT_COUNT + place, firstTableOf(place), endOfTables(place));
+  if (!store.recording) return;
+  if (place === 0) store.hazards.raiseAll(store.openBatch);
+  else store.hazards.raiseSlot(SLOT_COUNT + place, store.openBatch);
+}
+
+/** Applies {@link EFFECT.dropSlot}. */
+export function applyDrop(store: Store, number: number): void {
+  if (number < SLOT_COUNT) dropSlot(store, number);
+  else dropDatabase(store, number - SLOT_COUNT);
+}
+
+/** Deletes all keys in these tables; `number` is what the effect says. */
+function dropTables(store: Store, number: number, first: number, end: number): number {
+  const { index } = store;
+  const count = countOf(index, first, end);
+  store.watches.manyChanged();
+  if (count > 0) {
+    tellWatches(store, first, end, false);
+    putAside(store, takeOutTables(store, index, first, end, store.memory.ofKeys(count)));
+  }
+  if (store.recording) {
+    store.awaitedBatch = store.openBatch;
+    store.recorder.dropSlot(number);
+  }
+  return count;
+}
+
+/**
+ * Lets the keys in these tables of an index go, without a change that is recorded or can be undone; returns how many
+ * there were.
+ * @param bytes that all keys of the index take.
+ */
+export function letTablesGo(
+  store: Store,
+  index: SlotIndex,
+  first: number,
+  end: number,
+  bytes: number,
+): number {
+  const count = countOf(index, first, end);
+  if (count === 0) return 0;
+  const deadBytes = Math.floor(bytes * (count / index.size));
+  store.discards.releasePart(takeOutTables(store, index, first, end, deadBytes));
+  return count;
+}
+
+/** Deletes the keys of slots that are another shard's now: see `KeyspaceCore.dropSlots`. */
+export function dropGivenAway(store: Store, first: number, last: number): number {
+  const { index, memory, undo, watches } = store;
+  watches.manyChanged();
+  // an undo of a FLUSHALL does not bring them back
+  for (const part of undo.parts) {
+    if (part.index === null) continue;
+    const { index: flushed, deadBytes } = part;
+    const { size } = flushed;
+    const gone = letTablesGo(store, flushed, first, last + 1, deadBytes);
+    if (gone > 0) part.deadBytes -= Math.floor(deadBytes * (gone / size));
+  }
+  const count = letTablesGo(store, index, first, last + 1, memory.ofKeys(index.size));
+  watches.tablesWritten(first, last);
+  return count;
+}
+
+/**
+ * Empties the slots whose keys are about to arrive from another shard. Version d464de7 could write keys into slots that
+ * the shard did not own, and no client could read them.
+ */
+export function dropStrays(store: Store, arriving: SlotIndex, first: number, last: number): void {
+  const indexes = [store.index, ...store.undo.parts.flatMap(({ index }) => index ?? [])];
+  for (let slot = first; slot <= last; slot++) {
+    if (arriving.counts[slot] === 0 || indexes.every(({ counts }) => counts[slot] === 0)) continue;
+    dropGivenAway(store, slot, slot);
+    store.conflicts.report(
+      null,
+      `keys written to slot ${slot} by a shard that did not own it are deleted`,
+    );
+  }
+}
+
+/** Puts these tables of an index, which have keys, aside; they take so many bytes. */
+function takeOutTables(
+  store: Store,
+  index: SlotIndex,
+  first: number,
+  end: number,
+  deadBytes: number,
+): DroppedPart {
+  const counts = index.counts.slice(first, end);
+  const expiring = index.expiring.slice(first, end);
+  const root = store.arena.alloc(TABLE_ROOT_BYTES * counts.length);
+  for (let i = 0; i < counts.length; i++) {
+    const from = index.rootOf(first + i);
+    const to = root + i * (TABLE_ROOT_BYTES / 8);
+    copyRoot(store, from, to);
+    store.table.initialize(from);
+    if (counts[i] > 0) store.walk.tableDropped(index, first + i, to);
+  }
+  setCounts(store, index, first, NO_KEYS, NO_KEYS, counts.length);
+  store.forget();
+  const { heap } = index;
+  const number = store.openBatch;
+  return { number, index: null, first, root, counts, expiring, heap, due: [], deadBytes };
+}
+
+/**
+ * The keys that lie aside in these slots become keys like any other. A FLUSHALL of a batch after `committed` comes
+ * after that in the log: it has deleted them, and they come back when it is undone.
+ */
+export function takeIn(
+  store: Store,
+  aside: SlotIndex,
+  first: number,
+  last: number,
+  committed: number,
+): void {
+  const { lostFlushes, parts } = store.undo;
+  const lost = lostFlushes.find((batch) => batch > committed);
+  const flushed = parts.find(({ index, number }) => index !== null && number > committed);
+  if (lost !== undefined && (flushed === undefined || lost <= flushed.number)) {
+    letTablesGo(store, aside, first, last + 1, store.memory.ofKeys(aside.size));
+  } else if (flushed === undefined || flushed.index === null) {
+    moveTables(store, aside, store.index, first, last + 1);
+  } else {
+    flushed.deadBytes += store.memory.ofKeys(countOf(aside, first, last + 1));
+    moveTables(store, aside, flushed.index, first, last + 1);
+  }
+}
+
+/** The keys in these tables of an index go into the same of another, which are empty. */
+function moveTables(
+  store: Store,
+  from: SlotIndex,
+  to: SlotIndex,
+  first: number,
+  end: number,
+): void {
+  const { table, digest } = store;
+  for (let slot = first; slot < end; slot++) {
+    const count = from.counts[slot];
+    if (count === 0) continue;
+    invariant(to.counts[slot] === 0, 'a table whose keys come from elsewhere is empty');
+    copyRoot(store, from.rootOf(slot), to.rootOf(slot));
+    table.initialize(from.rootOf(slot));
+    to.setCounts(slot, count, from.expiring[slot]);
+    from.setCounts(slot, 0, 0);
+    digest.markSlot(slot);
+    if (from.size > 0) moveExpiries(store, from, to, slot);
+  }
+  if (from.size === 0) {
+    to.heap.takeAll(from.heap);
+    store.discards.heapTaken(from.heap, to.heap);
+  }
+  store.forget();
+}
+
+/** The keys of a slot, which are in `to` now, expire there. */
+function moveExpiries(
+  { table, records }: Store,
+  from: SlotIndex,
+  to: SlotIndex,
+  slot: number,
+): void {
+  if (from.heap.size === 0) return;
+  table.begin(to.rootOf(slot));
+  for (let record = table.next(); record !== 0; record = table.next()) {
+    const place = records.heapPlaceOf(record);
+    if (place === 0) continue;
+    const time = from.heap.timeAt(place - 1);
+    from.heap.remove(place - 1);
+    to.heap.insert(record, time);
+  }
+}
+
+export function countOf({ counts }: SlotIndex, first: number, end: number): number {
+  let count = 0;
+  for (let table = first; table < end; table++) count += counts[table];
+  return count;
+}
+
+/** Undoes the newest {@link flushAll}: everything since has been undone. */
+export function unflush(store: Store): void {
+  const part = store.undo.takePart();
+  invariant(part !== undefined && part.index !== null, 'a FLUSHALL that is undone was kept');
+  invariant(store.index.size === 0, 'what came after a FLUSHALL is undone first');
+  store.discards.releasePart({ ...partOf(store, store.index, 0), number: 0 });
+  part.heap.use = 'live';
+  store.index = part.index;
+  store.forget();
+  store.digest.forget();
+  store.digest.markAll();
+  store.watches.manyChanged();
+  tellWatches(store, 0, TABLE_COUNT, true);
+}
+
+/** Undoes the newest {@link applyDrop}. */
+export function undrop(store: Store): void {
+  const { index, arena } = store;
+  const part = store.undo.takePart();
+  invariant(part !== undefined && part.index === null, 'a drop that is undone was kept');
+  const { first } = part;
+  const { length } = part.counts;
+  for (let i = 0; i < length; i++) {
+    invariant(index.counts[first + i] === 0, 'what came after a drop is undone first');
+    copyRoot(store, part.root + i * (TABLE_ROOT_BYTES / 8), index.rootOf(first + i));
+  }
+  arena.free(part.root);
+  for (const { record, timeMs } of part.due) index.heap.insert(record, timeMs);
+  setCounts(store, index, first, part.counts, part.expiring, length);
+  store.forget();
+  store.watches.manyChanged();
+  tellWatches(store, first, first + length, true);
+}
+
+/** The first record of the heap, whose key was located last, is of a table that was put aside: it leaves the heap. */
+export function letGoFirst(store: Store, key: ByteRange): void {
+  const { table, undo, slot, hash } = store;
+  const { heap } = store.index;
+  const record = heap.recordAt(0);
+  const timeMs = heap.timeAt(0);
+  heap.remove(0);
+  for (const { first, root, counts, due } of undo.parts) {
+    if (slot < first || slot >= first + counts.length) continue;
+    const tableRoot = root + (slot - first) * (TABLE_ROOT_BYTES / 8);
+    if (table.find(tableRoot, key.bytes, key.start, key.end, hash) !== record) continue;
+    due.push({ record, timeMs });
+    return;
+  }
+}
+
+/** Keeps the part until it is committed, or lets it be freed. */
+function putAside(store: Store, part: DroppedPart): void {
+  if (store.recording && store.undo.possible) store.undo.keepPart(part);
+  else store.discards.releasePart(part);
+}
+
+function copyRoot({ arena }: Store, from: number, to: number): void {
+  const fromWords = arena.words[from >>> CHUNK_SHIFT];
+  const toWords = arena.words[to >>> CHUNK_SHIFT];
+  const fromAt = (from & UNIT_MASK) << 1;
+  const toAt = (to & UNIT_MASK) << 1;
+  for (let i = 0; i < TABLE_ROOT_BYTES / 4; i++) toWords[toAt + i] = fromWords[fromAt + i];
+}
+
+function setCounts(
+  { digest }: Store,
+  index: SlotIndex,
+  first: number,
+  counts: Int32Array,
+  expiring: Int32Array,
+  length: number,
+): void {
+  for (let i = 0; i < length; i++) {
+    const table = first + i;
+    if (counts[i] === 0 && index.counts[table] === 0) continue;
+    index.setCounts(table, counts[i], expiring[i]);
+    digest.markSlot(table);
+  }
+}
+
+/** All keys in these tables were put back, or are to go: tells of those that are watched. */
+function tellWatches(store: Store, first: number, end: number, areBack: boolean): void {
+  const { watches } = store;
+  if (!watches.any) return;
+  for (const key of watches.keys()) {
+    const table = tableOf(key, 0, key.length);
+    if (table < first || table >= end) continue;
+    if (store.locateUnchecked(key, 0, key.length) === 0) continue;
+    if (areBack) watches.written(key);
+    else watches.removed(key);
+  }
+}

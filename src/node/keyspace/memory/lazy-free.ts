@@ -1,0 +1,205 @@
+/**
+ * What is out of use and is to be freed. Small things are freed at once; large collections, the tables of
+ * dropped slots and whole indexes (FLUSHALL) wait here and are freed in slices, so that nothing stops for them.
+ *
+ * Tables wait while a walk is on its way: it may not have passed them. So do large values that it is handing out.
+ */
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import type { Table } from '#node/data/table.ts';
+import type { ExpiryHeap } from './expiry-heap.ts';
+import {
+  type CollectionType,
+  HEADER_BYTES,
+  TYPE_MASK,
+  TYPE_STRING,
+  type ValueType,
+} from '#node/keyspace/record.ts';
+import { TABLE_ROOT_BYTES } from '#node/keyspace/slot-index.ts';
+import type { LargeValues } from '#node/keyspace/transfer/large-values.ts';
+import type { DroppedPart, KeptReceiver } from '#node/keyspace/effects/undo-log.ts';
+import type { Values } from '#node/keyspace/values.ts';
+
+/** A collection of no more elements is freed at once. */
+const FREED_AT_ONCE = 64;
+/** Going to a table costs about as much as so many entries. */
+const TABLE_COST = 4;
+/** Of every so many slots of a dead index one is looked at per unit of budget. */
+const EMPTY_SLOTS_PER_UNIT = 16;
+
+interface DeadCollection {
+  readonly type: CollectionType;
+  root: number;
+  /** That it takes. */
+  bytes: number;
+}
+
+export class Discards implements KeptReceiver {
+  /** A walk is on its way. */
+  walking = false;
+  readonly #arena: Arena;
+  readonly #table: Table;
+  readonly #values: Values;
+  readonly #measured: Values;
+  readonly #large: LargeValues;
+  /** Large ones; the last goes first. */
+  readonly #collections: DeadCollection[] = [];
+  /** The sum of those bytes, which are estimates. */
+  #collectionBytes = 0;
+  readonly #parts: DroppedPart[] = [];
+  /** Where freeing of the first part is: its slot, and the cursor of the pass that frees the values. */
+  #slot = 0;
+  #cursor = 0;
+  #valuesFreed = false;
+  #heap: ExpiryHeap | null = null;
+  readonly #visit = (record: number): void => this.#freeValueOf(record);
+
+  /** @param measured for measuring, which goes over collections. */
+  constructor(arena: Arena, table: Table, values: Values, measured: Values, large: LargeValues) {
+    this.#measured = measured;
+    this.#large = large;
+    this.#arena = arena;
+    this.#table = table;
+    this.#values = values;
+  }
+
+  get empty(): boolean {
+    return this.#collections.length === 0 && this.#parts.length === 0;
+  }
+
+  /** Bytes in the arena that belong to what waits here. */
+  get deadBytes(): number {
+    let bytes = this.#collectionBytes;
+    for (const part of this.#parts) bytes += part.deadBytes;
+    return bytes;
+  }
+
+  /** Frees a record that is in no index, and its value. */
+  releaseRecord(record: number): void {
+    this.#freeValueOf(record);
+    this.releaseBlock(record);
+  }
+
+  /** Frees the block of a record, not its value if that is a collection. */
+  releaseBlock(record: number): void {
+    if (!this.#large.takesOver(record)) this.#arena.free(record);
+  }
+
+  releasePart(part: DroppedPart): void {
+    if (part.index !== null) part.heap.use = 'dead';
+    this.#parts.push(part);
+  }
+
+  /** All that was in one heap is in another. */
+  heapTaken(from: ExpiryHeap, to: ExpiryHeap): void {
+    for (const part of this.#parts) if (part.heap === from) part.heap = to;
+  }
+
+  /** Frees a collection that no record names. */
+  releaseCollection(type: CollectionType, root: number): void {
+    if (this.#large.takesOver(root)) return;
+    const rest = this.#values.freeSlice(type, root, FREED_AT_ONCE);
+    if (rest === 0) return;
+    const bytes = this.#measured.memoryBytes(type, rest);
+    this.#collections.push({ type, root: rest, bytes });
+    this.#collectionBytes += bytes;
+  }
+
+  /** Forgets everything: the arena has been cleared. */
+  clear(): void {
+    this.#collections.length = 0;
+    this.#collectionBytes = 0;
+    this.#parts.length = 0;
+    this.#startPart();
+  }
+
+  /** Frees about so many elements or records; true when there is more to free. */
+  freeSlice(budget: number): boolean {
+    let left = budget;
+    const collections = this.#collections;
+    while (left > 0 && collections.length > 0) {
+      const last = collections[collections.length - 1];
+      const before = this.#arena.usedBytes;
+      const rest = this.#values.freeSlice(last.type, last.root, left);
+      const bytes = rest === 0 ? 0 : Math.max(0, last.bytes - before + this.#arena.usedBytes);
+      this.#collectionBytes -= last.bytes - bytes;
+      if (rest !== 0) {
+        last.root = rest;
+        last.bytes = bytes;
+        return true;
+      }
+      collections.pop();
+      left -= FREED_AT_ONCE;
+    }
+    while (left > 0 && this.#mayFreeParts) left = this.#freePart(left);
+    return collections.length > 0 || this.#mayFreeParts;
+  }
+
+  get #mayFreeParts(): boolean {
+    return !this.walking && this.#parts.length > 0 && this.#parts[0].heap.use !== 'kept';
+  }
+
+  #freePart(budget: number): number {
+    const part = this.#parts[0];
+    const before = this.#arena.usedBytes - this.#collectionBytes;
+    let left = budget;
+    this.#heap = part.heap.use === 'live' ? part.heap : null;
+    const slots = part.counts.length;
+    while (left > 0 && this.#slot < slots) {
+      const root = part.root + this.#slot * (TABLE_ROOT_BYTES / 8);
+      const count = this.#table.size(root);
+      if (count === 0 && this.#cursor === 0) {
+        left -= 1 / EMPTY_SLOTS_PER_UNIT;
+        this.#nextSlot();
+      } else {
+        left = this.#freeTable(root, left);
+      }
+    }
+    const done = this.#slot >= slots;
+    if (done) this.#arena.free(part.root);
+    // what large collections take is counted with them from now on
+    const after = this.#arena.usedBytes - this.#collectionBytes;
+    part.deadBytes = Math.max(0, part.deadBytes - before + after);
+    if (done) {
+      this.#parts.shift();
+      this.#startPart();
+    }
+    return left;
+  }
+
+  #freeTable(root: number, budget: number): number {
+    const table = this.#table;
+    const before = table.size(root);
+    if (!this.#valuesFreed) {
+      this.#cursor = table.scan(root, this.#cursor, budget, this.#visit);
+      this.#valuesFreed = this.#cursor === 0;
+      return budget - Math.min(budget, before) - TABLE_COST;
+    }
+    table.freeSlice(root, budget);
+    if (table.size(root) === 0) this.#nextSlot();
+    return budget - Math.min(budget, before) - TABLE_COST;
+  }
+
+  #nextSlot(): void {
+    this.#slot++;
+    this.#cursor = 0;
+    this.#valuesFreed = false;
+  }
+
+  #startPart(): void {
+    this.#slot = -1;
+    this.#nextSlot();
+  }
+
+  /** Frees the value of a record, but not the record, and takes it out of the heap. */
+  #freeValueOf(record: number): void {
+    const chunk = record >>> CHUNK_SHIFT;
+    const words = this.#arena.words[chunk];
+    const at = (record & UNIT_MASK) << 1;
+    const place = words[at + 1];
+    if (place !== 0 && this.#heap !== null) this.#heap.remove(place - 1);
+    const type = (words[at] & TYPE_MASK) as ValueType;
+    if (type === TYPE_STRING) return;
+    const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
+    this.releaseCollection(type, this.#arena.views[chunk].getInt32(valueAt, true));
+  }
+}

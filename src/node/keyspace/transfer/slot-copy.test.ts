@@ -1,0 +1,210 @@
+import { expect, test } from 'vitest';
+import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { tableOf } from '#node/keyspace/databases.ts';
+import { Collector } from '#node/keyspace/testing/collector.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { LARGE_TYPES, makeLarge } from '#node/keyspace/testing/large-value.ts';
+import { type ChangeOptions, RandomChanges } from '#node/keyspace/testing/random-changes.ts';
+
+function tableOfText(key: string): number {
+  return tableOf(fromLatin1(key), 0, key.length);
+}
+
+/** What a keyspace holds in some slots. */
+function contentOf(driver: Driver, first: number, last: number): Map<string, string> {
+  const isThere = ([key]: readonly [string, string]): boolean =>
+    tableOfText(key) >= first && tableOfText(key) <= last;
+  return new Map([...driver.describeAll()].filter(isThere));
+}
+
+/** Two shards: the first copies slots to the second while both go on. */
+class Move {
+  readonly source = new Driver('primary', [1, 2]);
+  readonly target = new Driver('primary', [77, 88]);
+  readonly random: Prng;
+  readonly sourceChanges: RandomChanges;
+  readonly out = new ByteWriter();
+  #sourceIndex = 1;
+  #targetIndex = 1;
+  #targetCommitted = 0;
+
+  constructor(seed: number, options: ChangeOptions) {
+    this.random = new Prng(seed);
+    this.sourceChanges = new RandomChanges(this.source, this.random, options);
+  }
+
+  /** A batch of the source: a script that is taken back is a part of some. */
+  changeSource(most: number): Uint8Array {
+    const { random, source, sourceChanges: changes } = this;
+    const { keyspace } = source;
+    for (let i = random.below(most); i > 0; i--) changes.change();
+    if (random.chance(0.1)) changes.expireAll();
+    if (random.chance(0.05)) {
+      keyspace.setSavepoint();
+      for (let i = random.below(most); i > 0; i--) changes.change();
+      if (keyspace.mayGoBack) keyspace.goBack();
+      keyspace.forgetSavepoint();
+      changes.adopt();
+    }
+    if (random.chance(0.3)) keyspace.nowMs += random.below(40);
+    const effects = source.takeEffects();
+    keyspace.openBatch = ++this.#sourceIndex;
+    keyspace.committed(this.#sourceIndex - 1);
+    keyspace.freeSlice(20);
+    return effects;
+  }
+
+  /** The target has keys of its own, all in other slots, and takes back what it has not committed. */
+  changeTarget(names: readonly string[], most: number): void {
+    const { random, target } = this;
+    const { keyspace } = target;
+    for (let i = names.length === 0 ? 0 : random.below(most); i > 0; i--) {
+      const name = names[random.below(names.length)];
+      const choice = random.below(20);
+      if (choice < 8) target.set(name, 'x'.repeat(random.below(50)), random.below(2) * 2_000_000);
+      else if (choice < 14) target.delete(name);
+      else if (choice === 19) keyspace.flushAll();
+      else if (target.find(name) === null) target.setAdd(name, `m${random.below(10)}`);
+      else target.rename(name, `${name} {${name}}`);
+    }
+    target.takeEffects();
+    keyspace.openBatch = ++this.#targetIndex;
+    if (random.chance(0.2) && keyspace.undo(this.#targetCommitted)) {
+      this.#targetIndex = this.#targetCommitted + 1;
+      keyspace.openBatch = this.#targetIndex;
+    }
+    if (random.chance(0.4)) {
+      this.#targetCommitted = this.#targetIndex - 1;
+      keyspace.committed(this.#targetCommitted);
+    }
+    if (keyspace.walk.active) keyspace.walk.step(1 + random.below(20));
+    keyspace.freeSlice(20);
+    keyspace.compactSlice(20);
+  }
+
+  /** Copies slots to the keys aside, in steps of up to so many bytes. */
+  copy(first: number, last: number, stepBytes: number): void {
+    const { random, source, target, out } = this;
+    const others = Array.from({ length: 30 }, (_, i) => `t${i}`).filter(
+      (name) => tableOfText(name) < first || tableOfText(name) > last,
+    );
+    const copy = source.keyspace.copySlots(first, last, out);
+    const deliver = (): void => {
+      target.keyspace.aside.apply(out.bytes, 0, out.length);
+      out.clear();
+    };
+    for (let isDone = false; !isDone; ) {
+      isDone = copy.step(1 + random.below(random.chance(0.1) ? 100 * stepBytes : stepBytes));
+      if (random.chance(0.5)) deliver();
+      this.changeTarget(others, 10);
+      if (copy.wantsQuiet && !isDone) continue;
+      const effects = this.changeSource(12);
+      copy.pass(effects, 0, effects.length);
+    }
+    if (random.chance(0.2)) target.keyspace.flushAll();
+    deliver();
+  }
+
+  commitTarget(): void {
+    this.#targetCommitted = this.#targetIndex;
+    this.target.keyspace.openBatch = ++this.#targetIndex;
+    this.target.keyspace.committed(this.#targetCommitted);
+  }
+
+  /** What is in use when all keys were deleted. */
+  left(): number[] {
+    return [this.source, this.target].flatMap(({ keyspace }) => {
+      keyspace.flushAll();
+      keyspace.openBatch += 1;
+      keyspace.committed(keyspace.openBatch - 1);
+      while (keyspace.freeSlice(100));
+      return [keyspace.memoryBytes, keyspace.size];
+    });
+  }
+}
+
+for (const [seed, keys, elements] of [
+  [1, 12, 8],
+  [2, 40, 300],
+  [3, 300, 20],
+]) {
+  test(`slots arrive as they are at the end, whatever happens meanwhile (seed ${seed})`, () => {
+    const move = new Move(seed, { keys, elements, drops: true });
+    const { random, source, target } = move;
+    for (let round = 0; round < 8; round++) {
+      move.changeSource(keys * 3);
+      const first = random.below(random.chance(0.5) ? 1 : SLOT_COUNT);
+      const last = random.chance(0.3) ? SLOT_COUNT - 1 : first + random.below(SLOT_COUNT - first);
+      target.keyspace.dropSlots(first, last);
+      const walked = target.describeAll();
+      const collector = new Collector();
+      target.keyspace.walk.begin(collector);
+      move.copy(first, last, keys * 30);
+      const expected = contentOf(source, first, last);
+      const digest = source.keyspace.digestOf(first, last);
+      const { aside } = target.keyspace;
+      expect({ round, digest: aside.digest(first, last) }).toEqual({ round, digest });
+      expect(aside.count(first, last)).toBe(source.keyspace.countOf(first, last));
+      move.commitTarget();
+      const before = target.describeAll();
+      target.keyspace.nowMs = source.keyspace.nowMs;
+      aside.take(first, last);
+      expect(aside.size).toBe(0);
+      expect(target.describeAll()).toEqual(new Map([...before, ...expected]));
+      expect(target.keyspace.digestOf(first, last)).toBe(digest);
+      while (!target.keyspace.walk.step(100));
+      // an undo has ended some before they were through
+      const { seen } = collector;
+      expect(seen).toEqual(new Map([...walked].filter(([key]) => seen.has(key))));
+      source.keyspace.dropSlots(first, last);
+      expect(contentOf(source, first, last).size).toBe(0);
+      move.sourceChanges.adopt();
+      target.keyspace.dropSlots(first, last);
+      expect(target.describeAll()).toEqual(before);
+    }
+    expect(move.left()).toEqual([0, 0, 0, 0]);
+  });
+}
+
+for (const [seed, keys, elements] of [
+  [4, 3, 400],
+  [5, 3, 2000],
+]) {
+  test(`large values arrive as they are, changed while they are copied in parts (seed ${seed})`, () => {
+    const move = new Move(seed, { keys, elements, drops: false });
+    const { random, source, target } = move;
+    for (let round = 0; round < 10; round++) {
+      for (let i = 0; i < keys; i++) {
+        const type = LARGE_TYPES[random.below(LARGE_TYPES.length)];
+        makeLarge(source, `k${i}`, type, (type === 'list' ? 900 : 65) + random.below(700));
+      }
+      move.sourceChanges.adopt();
+      move.changeSource(1);
+      move.copy(0, SLOT_COUNT - 1, 600);
+      const digest = source.keyspace.digestOf(0, SLOT_COUNT - 1);
+      const { aside } = target.keyspace;
+      expect({ round, digest: aside.digest(0, SLOT_COUNT - 1) }).toEqual({ round, digest });
+      aside.drop(0, SLOT_COUNT - 1);
+    }
+    expect(move.left()).toEqual([0, 0, 0, 0]);
+  });
+}
+
+test('keys are copied in steps of about as many bytes as are wanted', () => {
+  const driver = new Driver('primary');
+  for (let i = 0; i < 1000; i++) driver.set(`{slot}${i}`, 'v'.repeat(80));
+  const out = new ByteWriter();
+  const slot = tableOfText('{slot}');
+  const copy = driver.keyspace.copySlots(slot, slot, out);
+  let steps = 0;
+  for (let isDone = false; !isDone; steps++) {
+    const before = out.length;
+    isDone = copy.step(1000);
+    expect(out.length - before).toBeLessThan(1200);
+  }
+  expect(copy.keys).toBe(1000);
+  expect(steps).toBeGreaterThan(90);
+  expect(latin1(out.bytes, 0, out.length)).toContain('{slot}999');
+});

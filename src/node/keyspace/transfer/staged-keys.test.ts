@@ -1,0 +1,173 @@
+import { expect, test } from 'vitest';
+import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
+import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+
+const LAST = SLOT_COUNT - 1;
+
+function slotOf(key: string): number {
+  return slotOfKey(fromLatin1(key), 0, key.length);
+}
+
+/** Gives keys of another shard to these. */
+function handOver(fill: (source: Driver) => void, ...targets: readonly Driver[]): void {
+  const source = new Driver('primary', [5, 6]);
+  fill(source);
+  const out = new ByteWriter();
+  source.keyspace.copySlots(0, LAST, out).step(Infinity);
+  for (const { keyspace } of targets) keyspace.aside.apply(out.bytes, 0, out.length);
+}
+
+function applyTo(replica: Driver, effects: Uint8Array): void {
+  replica.keyspace.apply(effects, 0, effects.length);
+}
+
+test('keys aside are seen by nobody, and by all when they are taken', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  driver.set('own', '1');
+  const before = [keyspace.digest(), keyspace.size, keyspace.expiringCount];
+  handOver((source) => {
+    source.set('a', '1', 999_000);
+    source.set('b', '2');
+    source.hashSetUntil('h', 'f', 999_000, 'v');
+  }, driver);
+  expect([keyspace.digest(), keyspace.size, keyspace.expiringCount]).toEqual(before);
+  expect([driver.find('a'), driver.waitOf('b')]).toEqual([null, 0]);
+  expect(keyspace.expireSlice(100)).toBe(0);
+  expect([keyspace.aside.size, keyspace.aside.count(slotOf('a'), slotOf('a'))]).toEqual([3, 1]);
+  expect(driver.takeEffects().length).toBeGreaterThan(0);
+  keyspace.aside.take(0, LAST);
+  expect([keyspace.aside.size, keyspace.size, keyspace.expiringCount]).toEqual([0, 4, 1]);
+  expect(driver.get('b')).toBe('2');
+  expect(driver.takeEffects().length).toBe(0);
+  // what was past its time there goes now
+  while (keyspace.expireSlice(100) > 0);
+  expect([...driver.describeAll().keys()].sort()).toEqual(['b', 'own']);
+});
+
+test('keys aside stay when all others are deleted, and are freed when they are dropped', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  driver.set('own', '1');
+  handOver((source) => {
+    for (let i = 0; i < 1000; i++) source.set(`k${i}`, 'v'.repeat(100), i % 2);
+  }, driver);
+  const digest = keyspace.aside.digest(0, LAST);
+  keyspace.flushAll();
+  keyspace.openBatch = 2;
+  keyspace.committed(1);
+  while (keyspace.freeSlice(100));
+  expect([keyspace.aside.size, keyspace.aside.digest(0, LAST)]).toEqual([1000, digest]);
+  expect(keyspace.memoryBytes).toBeGreaterThan(120_000);
+  expect(keyspace.memoryBytes).toBeLessThan(600_000);
+  const half = SLOT_COUNT / 2;
+  const first = keyspace.aside.count(0, half);
+  keyspace.aside.drop(0, half);
+  expect([keyspace.aside.size, keyspace.aside.count(0, half)]).toEqual([1000 - first, 0]);
+  expect(keyspace.aside.digest(0, half)).toBe('0'.repeat(32));
+  keyspace.aside.drop(half, LAST);
+  expect([keyspace.aside.size, keyspace.memoryBytes]).toEqual([0, 0]);
+  while (keyspace.freeSlice(100));
+  expect(keyspace.heldBytes).toBe(0);
+});
+
+test('keys aside are forgotten with all others', () => {
+  const driver = new Driver('replica');
+  handOver((source) => source.set('a', '1'), driver);
+  driver.keyspace.clear();
+  expect([driver.keyspace.aside.size, driver.keyspace.heldBytes]).toEqual([0, 0]);
+  driver.keyspace.aside.take(0, LAST);
+  expect(driver.keyspace.size).toBe(0);
+});
+
+for (const own of [0, 3]) {
+  for (const isUndone of [false, true]) {
+    for (const isKept of [false, true]) {
+      const state = `${own} keys, ${isKept ? 'kept' : 'not kept'}, ${isUndone ? '' : 'not '}undone`;
+      test(`a FLUSHALL that comes after the taking in the log deletes what was taken (${state})`, () => {
+        const primary = new Driver('primary');
+        const replica = new Driver('replica');
+        const { keyspace } = primary;
+        for (let i = 0; i < own; i++) primary.set(`own ${i}`, 'v');
+        if (!isKept) primary.hashSet('h', 'f', 'x'.repeat(5000));
+        applyTo(replica, primary.takeEffects());
+        handOver((source) => source.set('a', '1', 2_000_000), primary, replica);
+        // 1 is the entry of the taking, which is not committed when the primary goes on
+        keyspace.openBatch = 2;
+        keyspace.committed(0);
+        if (!isKept) {
+          primary.hashSet('h', 'f', 'y');
+          keyspace.flushAll();
+          keyspace.openBatch = 3;
+        }
+        primary.set('b', '1');
+        keyspace.flushAll();
+        primary.set('c', '1');
+        keyspace.aside.take(0, LAST, 1);
+        replica.keyspace.aside.take(0, LAST);
+        const effects = primary.takeEffects();
+        const wasUndone = isUndone && keyspace.undo(1);
+        expect(wasUndone).toBe(isKept && isUndone);
+        if (!wasUndone) {
+          applyTo(replica, effects);
+          keyspace.openBatch = 4;
+          keyspace.committed(3);
+        }
+        expect(primary.describeAll()).toEqual(replica.describeAll());
+        expect(keyspace.digest()).toBe(replica.keyspace.digest());
+        expect(keyspace.expiringCount).toBe(replica.keyspace.expiringCount);
+      });
+    }
+  }
+}
+
+test('a FLUSHALL that comes before the taking in the log does not delete what was taken', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  driver.set('own', '1');
+  handOver((source) => source.set('a', '1'), driver);
+  for (const committed of [1, undefined]) {
+    keyspace.flushAll();
+    keyspace.openBatch++;
+    // the keyspace has not been told yet that the FLUSHALL is committed
+    keyspace.aside.take(0, LAST, committed);
+    expect(driver.get('a')).toBe('1');
+    keyspace.committed(keyspace.openBatch - 1);
+    while (keyspace.freeSlice(100));
+    expect(driver.get('a')).toBe('1');
+    handOver((source) => source.set('a', '1'), driver);
+    driver.delete('a');
+  }
+});
+
+test('slots that are given away do not come back when a FLUSHALL is undone', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  for (let i = 0; i < 100; i++) driver.set(`k${i}`, 'v', i);
+  keyspace.openBatch = 2;
+  keyspace.committed(1);
+  const slot = slotOf('k1');
+  const others = [...driver.describeAll()].filter(([key]) => slotOf(key) !== slot);
+  keyspace.flushAll();
+  keyspace.dropSlots(slot, slot);
+  expect(keyspace.undo(1)).toBe(true);
+  expect(driver.describeAll()).toEqual(new Map(others));
+  while (keyspace.freeSlice(100));
+  while (keyspace.expireSlice(100) > 0);
+  expect(keyspace.expiringCount).toBe(0);
+});
+
+test('who watches keys of slots that come or go is told, be they there or not', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const watch = (key: string) => keyspace.watch(fromLatin1(key), 0, key.length);
+  driver.set('{s}a', '1');
+  const slot = slotOf('{s}a');
+  const tokens = ['{s}a', '{s}none', 'other'].map(watch);
+  keyspace.dropSlots(slot, slot);
+  expect(tokens.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
+  const next = ['{s}a', '{s}none', 'other'].map(watch);
+  keyspace.aside.take(slot, slot);
+  expect(next.map((token) => keyspace.changedSince(token))).toEqual([true, true, false]);
+});

@@ -1,0 +1,432 @@
+/**
+ * Hashes as commands see them. Reading is about the hash that `Keyspace.find` went to last, or `open` did;
+ * `field` and `value` are positions, valid until the next change of anything. A change takes the key, records
+ * the effect, raises the hazard, and leaves the changed hash open.
+ *
+ * Fields may expire. Such a hash has a mark in its encoding (`ENCODING_TIMED`), which it gets with its first expiry and
+ * keeps, and each of its values begins with the time; so whatever copies, digests or stores hashes has the times, too.
+ * Other hashes have none of that. Reading passes over fields that are past their time; a primary deletes them, and logs
+ * that, soon after (`expireFields`).
+ */
+import type { ByteRange } from '#base/byte-range.ts';
+import { ByteWriter } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
+import type { Prng } from '#base/prng.ts';
+import type { Hash } from '#node/data/hash/hash.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import {
+  ENCODING_LARGE,
+  ENCODING_TIMED,
+  FIELD_PREFIX_BYTES,
+  FIELD_TIME_AT,
+  NEXT_TIME_AT,
+  TYPE_HASH,
+} from '#node/keyspace/record.ts';
+import type { Records } from '#node/keyspace/records.ts';
+import type { Store } from '#node/keyspace/store.ts';
+
+/** Draws of a field until one is found that is not past its time. */
+const MOST_TRIES = 100;
+/** Fields that are looked at in one go for those that are past their time. */
+const MOST_LOOKED_AT = 256;
+/** All fields of a hash with more than so many are looked at no more often than is a ms for each hundred. */
+const MANY_FIELDS = 10_000;
+const FIELDS_PER_MS = 100;
+/** Bytes of key names in the effects of one step that expires fields. */
+const MOST_KEY_BYTES_IN_STEP = 256 * 1024;
+
+export class Hashes {
+  /** Where the reading methods stand: a field's name. */
+  readonly field: ByteRange;
+  /** Where the reading methods stand: a field's value. */
+  readonly value: ByteRange;
+  /** Where the reading methods stand: when the field expires, in milliseconds since the epoch; 0 for never. */
+  expiresAtMs = 0;
+  /** The record of the open hash if its fields may expire, else 0. */
+  #timed = 0;
+  /** A value with its time before it. */
+  readonly #prefixed = new ByteWriter();
+  readonly #store: Store;
+  readonly #hash: Hash;
+
+  constructor(store: Store) {
+    this.#store = store;
+    this.#hash = store.values.hash;
+    this.field = this.#hash.field;
+    this.value = this.#hash.value;
+  }
+
+  /** Reading is about the hash of this record (`Keyspace.found`) from now on. */
+  open(record: number): void {
+    const { records } = this.#store;
+    this.#hash.open(records.rootOf(record));
+    this.opened(records.isTimed(record) ? record : 0);
+  }
+
+  /** The hash of a record was opened; 0 if its fields do not expire. */
+  opened(timedRecord: number): void {
+    this.#timed = timedRecord;
+    this.expiresAtMs = 0;
+  }
+
+  /** May fields of the open hash expire? */
+  get fieldsExpire(): boolean {
+    return this.#timed !== 0;
+  }
+
+  /** Fields of the open hash. While some of them are past their time, all have to be looked at. */
+  get size(): number {
+    const { records, nowMs } = this.#store;
+    if (this.#timed === 0) return this.#hash.size;
+    const first = records.timeOf(this.#timed, FIELD_TIME_AT);
+    if (first === 0 || first >= nowMs) return this.#hash.size;
+    let size = 0;
+    for (let more = this.first(); more; more = this.next()) size++;
+    return size;
+  }
+
+  /** As {@link size}; of a large hash, fields that are past their time and not deleted yet may count. */
+  get length(): number {
+    return this.#hash.size > MANY_FIELDS ? this.#hash.size : this.size;
+  }
+
+  /** Goes to the field bytes[start, end); false when it is not there. */
+  find(bytes: Uint8Array, start: number, end: number): boolean {
+    if (this.#hash.find(bytes, start, end) && (this.#timed === 0 || this.#readTime())) return true;
+    this.expiresAtMs = 0;
+    return false;
+  }
+
+  /** Goes to the first field; false when there is none. */
+  first(): boolean {
+    return this.#hash.first() && (this.#timed === 0 || this.#readTime() || this.next());
+  }
+
+  /** Goes to the field after the one that `first` or `next` went to. */
+  next(): boolean {
+    while (this.#hash.next()) if (this.#timed === 0 || this.#readTime()) return true;
+    return false;
+  }
+
+  /** Goes to some field, nearly uniformly. */
+  random(random: Prng): boolean {
+    for (let tries = MOST_TRIES; tries > 0; tries--) {
+      if (!this.#hash.random(random)) return false;
+      if (this.#timed === 0 || this.#readTime()) return true;
+    }
+    return this.first();
+  }
+
+  /** A step of a walk (HSCAN): goes to about `count` fields and calls `visit` at each; the next cursor. */
+  scan(cursor: number, count: number, visit: () => void): number {
+    if (this.#timed === 0) return this.#hash.scan(cursor, count, visit);
+    return this.#hash.scan(cursor, count, () => {
+      if (this.#readTime()) visit();
+    });
+  }
+
+  /** Takes the time off the value that the hash stands on; false when it is over. */
+  #readTime(): boolean {
+    const { value } = this;
+    this.expiresAtMs = value.view.getFloat64(value.start, true);
+    value.start += FIELD_PREFIX_BYTES;
+    return this.expiresAtMs === 0 || this.expiresAtMs >= this.#store.nowMs;
+  }
+
+  /** Sets a field of the key, which is a hash or not there; true when the field is new. */
+  set(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    field: Uint8Array,
+    fieldStart: number,
+    fieldEnd: number,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+  ): boolean {
+    const store = this.#store;
+    const hash = this.#hash;
+    const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
+    if ((store.encoding & ENCODING_TIMED) !== 0) {
+      return this.setUntil(
+        key,
+        keyStart,
+        keyEnd,
+        field,
+        fieldStart,
+        fieldEnd,
+        0,
+        value,
+        valueStart,
+        valueEnd,
+      );
+    }
+    this.opened(0);
+    const isNew = !hash.seek(root, field, fieldStart, fieldEnd);
+    if (store.keeping) this.#keep(key, keyStart, keyEnd, field, fieldStart, fieldEnd, isNew);
+    if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);
+    hash.put(field, fieldStart, fieldEnd, value, valueStart, valueEnd);
+    this.#setEncoding(fieldEnd - fieldStart, valueEnd - valueStart);
+    if (store.changed(hash.root)) {
+      const { recorder } = store;
+      recorder.begin(EFFECT.hashSet, key, keyStart, keyEnd);
+      recorder.bytes(field, fieldStart, fieldEnd);
+      recorder.bytes(value, valueStart, valueEnd);
+    }
+    return isNew;
+  }
+
+  /** OBJECT ENCODING follows the longest field and value, and how many there are. */
+  #setEncoding(fieldLength: number, valueLength: number): void {
+    const store = this.#store;
+    if ((store.encoding & ENCODING_LARGE) !== 0) return;
+    const { hashMaxListpackValue: most, hashMaxListpackEntries } = store.limits;
+    if (fieldLength > most || valueLength > most || this.#hash.size > hashMaxListpackEntries) {
+      store.setEncoding(store.encoding | ENCODING_LARGE);
+    }
+  }
+
+  /** As {@link set}, with an expiry (0: none) of the field, so that fields of the hash may expire from now on. */
+  setUntil(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    field: Uint8Array,
+    fieldStart: number,
+    fieldEnd: number,
+    expiresAtMs: number,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+  ): boolean {
+    const store = this.#store;
+    const hash = this.#hash;
+    const isNewKey = store.locate(key, keyStart, keyEnd) === 0;
+    this.makeTimed(key, keyStart, keyEnd);
+    const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
+    // undoing the first field would delete the key before its creation is undone
+    if (isNewKey) store.keeping = false;
+    const isThere = hash.seek(root, field, fieldStart, fieldEnd);
+    let isNew = true;
+    if (isThere) {
+      hash.goToSought();
+      isNew = !this.#readTime();
+    }
+    if (store.keeping) this.#keep(key, keyStart, keyEnd, field, fieldStart, fieldEnd, !isThere);
+    if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);
+    const prefixed = this.#prefixed;
+    prefixed.clear();
+    prefixed.float64(expiresAtMs);
+    prefixed.raw(value, valueStart, valueEnd);
+    hash.put(field, fieldStart, fieldEnd, prefixed.bytes, 0, prefixed.length);
+    this.#setEncoding(fieldEnd - fieldStart, valueEnd - valueStart);
+    this.#noteTime(expiresAtMs);
+    this.opened(store.record);
+    if (!store.changed(hash.root)) return isNew;
+    const { recorder } = store;
+    recorder.begin(expiresAtMs === 0 ? EFFECT.hashSet : EFFECT.hashSetUntil, key, keyStart, keyEnd);
+    recorder.bytes(field, fieldStart, fieldEnd);
+    if (expiresAtMs !== 0) recorder.float64(expiresAtMs);
+    recorder.bytes(value, valueStart, valueEnd);
+    return isNew;
+  }
+
+  /** Gives a field that is there an expiry, or with 0 takes it away. */
+  expire(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    field: Uint8Array,
+    fieldStart: number,
+    fieldEnd: number,
+    expiresAtMs: number,
+  ): void {
+    const store = this.#store;
+    const hash = this.#hash;
+    this.makeTimed(key, keyStart, keyEnd);
+    const root = store.openForChange(key, keyStart, keyEnd, TYPE_HASH);
+    const isThere = hash.seek(root, field, fieldStart, fieldEnd);
+    invariant(isThere, 'a field that gets an expiry is there');
+    if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);
+    hash.goToSought();
+    const { view, start } = hash.value;
+    if (store.keeping) {
+      store.undo.begin(EFFECT.hashExpire, key, keyStart, keyEnd);
+      store.undo.bytes(field, fieldStart, fieldEnd);
+      store.undo.float64(view.getFloat64(start, true));
+      store.undo.end();
+    }
+    view.setFloat64(start, expiresAtMs, true);
+    this.#noteTime(expiresAtMs);
+    this.opened(store.record);
+    if (!store.changed(root)) return;
+    store.recorder.begin(EFFECT.hashExpire, key, keyStart, keyEnd);
+    store.recorder.bytes(field, fieldStart, fieldEnd);
+    store.recorder.float64(expiresAtMs);
+  }
+
+  /** The fields of the key, which is a hash or not there, may expire from now on. That costs a copy of it, once. */
+  makeTimed(key: Uint8Array, start: number, end: number): void {
+    const store = this.#store;
+    const { records, reader } = store;
+    const old = store.locate(key, start, end);
+    if (old !== 0 && records.isTimed(old)) return;
+    if (old === 0) {
+      const root = store.values.create(TYPE_HASH);
+      const encoding = ENCODING_TIMED;
+      store.insert(store.makeCollectionRecord(key, start, end, TYPE_HASH, encoding, root));
+      store.keepAbsence(key, start, end);
+      return;
+    }
+    store.beforeChange();
+    const root = this.#copyWithTimes(reader.values.hash, records.rootOf(old));
+    const encoding = store.encoding | ENCODING_TIMED;
+    const record = store.makeCollectionRecord(key, start, end, TYPE_HASH, encoding, root);
+    const expiresAtMs = store.expiryOf(old);
+    store.replace(record);
+    if (store.keeping) store.undo.keepRecord(old, expiresAtMs, store.memory.ofRecord(old));
+    else store.discards.releaseRecord(old);
+    store.changedKey();
+  }
+
+  /** The root of a hash that has the same fields, none of which expires. */
+  #copyWithTimes(from: Hash, fromRoot: number): number {
+    const { hash } = this.#store.values;
+    const prefixed = this.#prefixed;
+    let root = hash.create();
+    from.open(fromRoot);
+    try {
+      for (let more = from.first(); more; more = from.next()) {
+        const { bytes, start, end } = from.field;
+        prefixed.clear();
+        prefixed.float64(0);
+        prefixed.view(from.value.view, from.value.start, from.value.end);
+        hash.seek(root, bytes, start, end);
+        hash.put(bytes, start, end, prefixed.bytes, 0, prefixed.length);
+        ({ root } = hash);
+      }
+    } catch (error) {
+      this.#store.discards.releaseCollection(TYPE_HASH, root);
+      throw error;
+    }
+    return root;
+  }
+
+  /** A field of the hash located last has this expiry. */
+  #noteTime(expiresAtMs: number): void {
+    if (expiresAtMs === 0) return;
+    const store = this.#store;
+    const { record, records } = store;
+    // it may have been looked at already
+    if (records.cursorOf(record) !== 0) lowerTime(records, record, NEXT_TIME_AT, expiresAtMs);
+    if (lowerTime(records, record, FIELD_TIME_AT, expiresAtMs)) store.scheduleFields(record, 0);
+  }
+
+  /**
+   * Looks through some fields of the hash located last, whose key this is a copy of, and deletes those that are past
+   * their time; the key goes with the last one. Returns how many it deleted.
+   */
+  expireFields(key: Uint8Array): number {
+    const store = this.#store;
+    const { records, nowMs } = store;
+    const { hash } = store.reader.values;
+    const { record } = store;
+    const cursor = records.cursorOf(record);
+    if (cursor === 0) records.setTimeOf(record, NEXT_TIME_AT, 0);
+    const due = new ByteWriter();
+    const ends: number[] = [];
+    hash.open(records.rootOf(record));
+    const next = hash.scan(cursor, MOST_LOOKED_AT, () => {
+      const { field, value } = hash;
+      const time = value.view.getFloat64(value.start, true);
+      if (time === 0) return;
+      if (time >= nowMs) {
+        lowerTime(records, record, NEXT_TIME_AT, time);
+        return;
+      }
+      due.view(field.view, field.start, field.end);
+      ends.push(due.length);
+    });
+    // each effect repeats the key; the fields that are left over are found again at the same cursor
+    const most = Math.ceil(MOST_KEY_BYTES_IN_STEP / (key.length + 1));
+    const isCut = ends.length > most;
+    if (isCut) ends.length = most;
+    else records.setCursorOf(record, next);
+    const { size } = hash;
+    for (const [i, end] of ends.entries()) {
+      this.delete(key, 0, key.length, due.bytes, i === 0 ? 0 : ends[i - 1], end);
+    }
+    if (store.locate(key, 0, key.length) === 0 || next !== 0 || isCut) return ends.length;
+    const left = store.record;
+    records.setTimeOf(left, FIELD_TIME_AT, records.timeOf(left, NEXT_TIME_AT));
+    // a large hash is not gone through all the time
+    store.scheduleFields(left, size > MANY_FIELDS ? nowMs + size / FIELDS_PER_MS : 0);
+    return ends.length;
+  }
+
+  /** Removes a field of the key, and the key with its last field; false when it is not there. */
+  delete(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    field: Uint8Array,
+    fieldStart: number,
+    fieldEnd: number,
+  ): boolean {
+    const store = this.#store;
+    const hash = this.#hash;
+    const root = store.locateRoot(key, keyStart, keyEnd);
+    if (root === 0) return false;
+    if (!hash.seek(root, field, fieldStart, fieldEnd)) return false;
+    store.beforeChange();
+    let wasThere = true;
+    if (store.recording && (store.encoding & ENCODING_TIMED) !== 0) {
+      hash.goToSought();
+      wasThere = this.#readTime();
+    }
+    if (hash.size === 1) {
+      if (!store.removeLocated()) return wasThere;
+    } else {
+      if (store.keeping) this.#keep(key, keyStart, keyEnd, field, fieldStart, fieldEnd, false);
+      if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);
+      hash.removeSought();
+      if (!store.changed(hash.root)) return wasThere;
+    }
+    store.recorder.begin(EFFECT.hashDelete, key, keyStart, keyEnd);
+    store.recorder.bytes(field, fieldStart, fieldEnd);
+    return wasThere;
+  }
+
+  /** Notes how to undo a change of the field sought last. */
+  #keep(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    field: Uint8Array,
+    fieldStart: number,
+    fieldEnd: number,
+    isNew: boolean,
+  ): void {
+    const { undo, encoding } = this.#store;
+    const isTimed = (encoding & ENCODING_TIMED) !== 0;
+    const set = isTimed ? EFFECT.hashSetUntil : EFFECT.hashSet;
+    undo.begin(isNew ? EFFECT.hashDelete : set, key, keyStart, keyEnd);
+    undo.bytes(field, fieldStart, fieldEnd);
+    if (!isNew) {
+      this.#hash.goToSought();
+      const { view, start, end } = this.#hash.value;
+      if (isTimed) undo.float64(view.getFloat64(start, true));
+      undo.view(view, isTimed ? start + FIELD_PREFIX_BYTES : start, end);
+    }
+    undo.end();
+  }
+}
+
+/** Makes a time of a record earlier, if it is later or none; true when it was. */
+function lowerTime(records: Records, record: number, at: number, time: number): boolean {
+  const old = records.timeOf(record, at);
+  if (old !== 0 && old <= time) return false;
+  records.setTimeOf(record, at, time);
+  return true;
+}

@@ -1,0 +1,72 @@
+/** Copies a large list from its head on: changes of what was copied are passed on, with what they say of the rest. */
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
+
+export class CopiedList extends PartCopy {
+  /** So many of its first elements were copied. */
+  #copied = 0;
+  /** How many it has, after the effects that have been passed. */
+  #size = 0;
+
+  override step(mostLength: number): boolean {
+    const { store, out, elements } = this.copying;
+    const { list } = store.reader.values;
+    let more = list.seek(this.#copied);
+    while (more && out.length < mostLength) {
+      elements.addElement(this.#copied++, list.element);
+      more = list.next();
+    }
+    this.#size = list.size;
+    return this.#copied === this.#size;
+  }
+
+  override pass(effect: EffectReader): boolean {
+    effect.openOperands();
+    switch (effect.op) {
+      case EFFECT.listPush:
+        this.#insert(effect, effect.uint8() === 1);
+        return true;
+      case EFFECT.listInsert:
+        this.#insert(effect, effect.integer() < this.#copied);
+        return true;
+      case EFFECT.listPop: {
+        const isCopied = effect.uint8() === 1 ? this.#copied > 0 : this.#copied === this.#size;
+        if (isCopied) {
+          this.passWhole(effect);
+          this.#copied--;
+        }
+        this.#size--;
+        return true;
+      }
+      case EFFECT.listReplace:
+        if (effect.integer() < this.#copied) this.passWhole(effect);
+        return true;
+      case EFFECT.listRemoveRange:
+        this.#removeRange(effect.integer(), effect.integer());
+        return true;
+      default:
+        // what is equal may be in both parts
+        return false;
+    }
+  }
+
+  #insert(effect: EffectReader, isAmongCopied: boolean): void {
+    if (isAmongCopied) {
+      this.passWhole(effect);
+      this.#copied++;
+    }
+    this.#size++;
+  }
+
+  #removeRange(index: number, count: number): void {
+    const { recorder, key } = this.copying;
+    const copied = Math.min(count, this.#copied - index);
+    this.#size -= count;
+    if (copied <= 0) return;
+    this.#copied -= copied;
+    recorder.begin(EFFECT.listRemoveRange, key, 0, key.length);
+    recorder.integer(index);
+    recorder.integer(copied);
+  }
+}

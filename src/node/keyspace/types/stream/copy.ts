@@ -1,0 +1,77 @@
+/**
+ * Copies a large stream: its entries in the order of ids, and at last, in one go, its groups with what is pending
+ * there, which change all the time.
+ */
+import { viewOf } from '#base/copy.ts';
+import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
+import { LOWEST, StreamId } from '#node/data/stream/id.ts';
+import { StreamPartWriter } from '#node/data/stream/parts.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
+import { isStreamOp } from './applier.ts';
+
+export class CopiedStream extends PartCopy {
+  readonly #parts = new StreamPartWriter();
+  /** How many entries the copy has. All below `#next` were copied, those that are gone included. */
+  #count = 0;
+  readonly #next = new StreamId();
+  readonly #id = new StreamId();
+
+  override step(mostLength: number): boolean {
+    const { store, out, elements } = this.copying;
+    const { stream } = store.reader.values;
+    const { entries } = stream;
+    let more = entries.seek(this.#next);
+    while (more) {
+      if (out.length >= mostLength) return false;
+      this.#next.copyFrom(entries.id);
+      elements.addPart(this.#parts.entry(stream));
+      this.#count++;
+      // there is none after the highest id
+      more = this.#next.increment() && entries.next();
+    }
+    this.#copyRest();
+    return true;
+  }
+
+  #copyRest(): void {
+    const { store, elements } = this.copying;
+    const { stream } = store.reader.values;
+    const { groups } = stream;
+    const { pending } = groups;
+    const parts = this.#parts;
+    parts.giveHead(stream, (part) => elements.addPart(part));
+    for (let more = groups.goTo(0); more; more = groups.next()) {
+      for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
+        elements.addPart(parts.pending(stream));
+      }
+    }
+  }
+
+  override pass(effect: EffectReader): boolean {
+    if (effect.op === EFFECT.streamTrim) {
+      this.#trim(effect);
+    } else if (effect.op === EFFECT.streamDelete) {
+      effect.openOperands();
+      effect.readBytes();
+      this.#id.readFrom(viewOf(effect.bytes), effect.valueStart);
+      if (this.#id.compare(this.#next) < 0) {
+        this.passWhole(effect);
+        this.#count--;
+      }
+    }
+    // new entries come after all others, and the rest is not copied yet
+    return isStreamOp(effect.op);
+  }
+
+  #trim(effect: EffectReader): void {
+    const { recorder, key } = this.copying;
+    effect.openOperands();
+    const count = Math.min(effect.integer(), this.#count);
+    if (count === 0) return;
+    this.#count -= count;
+    recorder.begin(EFFECT.streamTrim, key, 0, key.length);
+    recorder.integer(count);
+  }
+}

@@ -1,0 +1,64 @@
+/** Records what makes a stream of its parts (node/data/stream/parts.ts): the effect that adds each to its key. */
+import type { ByteRange } from '#base/byte-range.ts';
+import { unreachable } from '#base/invariant.ts';
+import { LebReader } from '#base/leb.ts';
+import { PART } from '#node/data/stream/parts.ts';
+import { EFFECT, type EffectWriter } from '#node/keyspace/effects/effects.ts';
+
+const ID_BYTES = 16;
+const EFFECTS: readonly number[] = [
+  EFFECT.streamSetIds,
+  EFFECT.streamGroup,
+  EFFECT.streamConsumer,
+  EFFECT.streamGive,
+  EFFECT.streamAdd,
+];
+
+const names = new LebReader();
+
+/** Names and numbers stand in a part as they do in an effect; ids have their length before them in an effect alone. */
+export function recordPart(
+  recorder: EffectWriter,
+  key: Uint8Array,
+  keyStart: number,
+  keyEnd: number,
+  { bytes, view, start, end }: ByteRange,
+): void {
+  const kind = bytes[start] as (typeof PART)[keyof typeof PART];
+  const { writer } = recorder;
+  let at = start + 1;
+  recorder.begin(EFFECTS[kind], key, keyStart, keyEnd);
+  switch (kind) {
+    case PART.ids:
+      recorder.view(view, at, at + ID_BYTES);
+      writer.view(view, at + 2 * ID_BYTES, end);
+      recorder.view(view, at + ID_BYTES, at + 2 * ID_BYTES);
+      return;
+    case PART.entry:
+      recorder.view(view, at, at + ID_BYTES);
+      recorder.view(view, at + ID_BYTES, end);
+      return;
+    case PART.consumer:
+      writer.view(view, at, end);
+      return;
+    case PART.group:
+      at = endOfNames(bytes, at, 1);
+      break;
+    case PART.pending:
+      at = endOfNames(bytes, at, 2);
+      break;
+    default:
+      unreachable(kind);
+  }
+  writer.view(view, start + 1, at);
+  recorder.view(view, at, at + ID_BYTES);
+  writer.view(view, at + ID_BYTES, end);
+}
+
+/** Where so many byte strings from `at` on end. */
+function endOfNames(bytes: Uint8Array, at: number, count: number): number {
+  names.bytes = bytes;
+  names.at = at;
+  for (let left = count; left > 0; left--) names.skip();
+  return names.at;
+}

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+
+test.each([-24, 24])(
+  'a new string has zeros before what is written, at a chunk and %i bytes',
+  (more) => {
+    const length = CHUNK_BYTES + more;
+    const [fresh, used] = [new Driver('replica'), new Driver('replica')];
+    for (const size of [100, length]) {
+      used.overwrite('k', size - 1, 'x');
+      used.overwrite('k', 0, 'left behind');
+      used.keyspace.clear();
+    }
+    for (const driver of [fresh, used]) driver.overwrite('k', length - 1, 'x');
+    expect(used.keyspace.digest()).toBe(fresh.keyspace.digest());
+  },
+);

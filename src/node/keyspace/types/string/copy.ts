@@ -1,0 +1,36 @@
+/** Copies a large string, whose copy has its length from the beginning: so what is written into it is passed on. */
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
+
+const PART_BYTES = 64 * 1024;
+
+export class CopiedString extends PartCopy {
+  #copied = 0;
+
+  override step(mostLength: number): boolean {
+    const { store, out } = this.copying;
+    const { length } = store.reader.value;
+    if (this.#copied === 0) this.#write(length - 1, length);
+    while (this.#copied < length && out.length < mostLength) {
+      const end = Math.min(this.#copied + PART_BYTES, length);
+      this.#write(this.#copied, end);
+      this.#copied = end;
+    }
+    return this.#copied >= length;
+  }
+
+  override pass(effect: EffectReader): boolean {
+    if (effect.op !== EFFECT.overwrite) return false;
+    this.passWhole(effect);
+    return true;
+  }
+
+  #write(from: number, to: number): void {
+    const { store, recorder, key } = this.copying;
+    const { view, start } = store.reader.value;
+    recorder.begin(EFFECT.overwrite, key, 0, key.length);
+    recorder.integer(from);
+    recorder.view(view, start + from, start + to);
+  }
+}

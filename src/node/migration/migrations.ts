@@ -1,0 +1,308 @@
+/**
+ * Slots that move between this shard and others, at its primary. A goal says which slots are to go where; they go in
+ * slices, one after the other (slot-export.ts). What comes from others is taken by slot-imports.ts.
+ *
+ * The log decides (ledger.ts); all that is here is lost with the primary, and the next one goes on from the log: it
+ * keeps the slots whose move is undecided, and tells the others what became of theirs.
+ */
+import { generationOf } from '#base/generation.ts';
+import { Arrivals } from './slot-imports.ts';
+import { Departure, type Order } from './slot-export.ts';
+import { encodeMoveEntry, type Span } from './entries.ts';
+import { decodeFrame } from './frames.ts';
+import type { MoveHost } from './host.ts';
+import type { Leaving } from './ledger.ts';
+import { SAID_AGAIN_MS } from './timing.ts';
+
+/** A slice has so many keys, or slots, at most; a slot goes whole. */
+const SLICE_KEYS = 5000;
+const SLICE_SLOTS = 512;
+/** After a failure. */
+const PAUSE_MS = 1000;
+/** For so long clients are not told of a new owner that does not say that it is. */
+const LONGEST_WAIT_MS = 2000;
+
+export interface Goal {
+  readonly shard: string;
+  /** Inclusive ranges. */
+  readonly slots: readonly (readonly [number, number])[];
+}
+
+/** As the admin API tells it. */
+export interface MovesStatus {
+  /** Of what the goal names, so many are still here. */
+  readonly slotsToGo: number;
+  /** The range that moves now, with what was copied of it. */
+  readonly moving: {
+    readonly slots: readonly [number, number];
+    readonly to: string;
+    readonly keys: number;
+    readonly bytes: number;
+    readonly state: 'copying' | 'deciding';
+  } | null;
+  /** Slots that are coming from other shards at this moment. */
+  readonly importing: number;
+  readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
+}
+
+/** A verdict that the other shard has to hear of. */
+interface Telling {
+  saidMs: number;
+  /** The entry that forgets the move; 0: the other shard has not confirmed it. */
+  forgetIndex: number;
+}
+
+/** Slots that were given away, of which clients are not told yet. */
+interface Gone extends Span {
+  readonly to: string;
+  readonly sinceMs: number;
+}
+
+export class Moves {
+  /** There is something to do, or to wait for: asked before each command. */
+  active = false;
+  readonly #host: MoveHost;
+  readonly #arrivals: Arrivals;
+  #goal: readonly Goal[] = [];
+  #departure: Departure | null = null;
+  readonly #telling = new Map<number, Telling>();
+  #gone: Gone[] = [];
+  #failure: { readonly reason: string; readonly atMs: number } | null = null;
+
+  constructor(host: MoveHost) {
+    this.#host = host;
+    this.#arrivals = new Arrivals(host);
+  }
+
+  /** Which slots are to go where, as far as they are here; in the place of what was said before. */
+  setGoal(goal: readonly Goal[]): void {
+    this.#goal = goal;
+    this.active = true;
+  }
+
+  /** This member leads no more, or begins to: what it did as a primary before says nothing now. */
+  forget(): void {
+    this.#goal = [];
+    this.#departure = null;
+    this.#telling.clear();
+    this.#gone = [];
+    this.#arrivals.forget();
+    this.active = true;
+    this.#host.waitersMayGo();
+  }
+
+  /** No checkpoint may be proposed: keys lie aside, or are about to. */
+  get holdsCheckpoint(): boolean {
+    return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;
+  }
+
+  /** Does a command on this slot, or on none (-1), have to wait? Only to be asked while {@link active}. */
+  parks(slot: number, isWrite: boolean): boolean {
+    const departure = this.#departure;
+    if (departure?.holds === true && (isWrite || departure.holdsAll)) {
+      const { first, last } = departure.order;
+      if (slot < 0 || (slot >= first && slot <= last)) return true;
+    }
+    if (slot < 0) return isWrite && this.#isAboutToOwn;
+    if (this.#gone.some(({ first, last }) => slot >= first && slot <= last)) return true;
+    for (const { first, last, preparedMs } of this.#host.ledger.coming.values()) {
+      if (preparedMs !== 0 && slot >= first && slot <= last) return true;
+    }
+    return false;
+  }
+
+  /** Keys may not go now though no command deletes them. */
+  get keepsKeys(): boolean {
+    return this.#departure?.holdsAll ?? false;
+  }
+
+  /** Keys may become this shard's at any moment: a FLUSHALL is not to come between. */
+  get #isAboutToOwn(): boolean {
+    for (const { preparedMs } of this.#host.ledger.coming.values())
+      if (preparedMs !== 0) return true;
+    return false;
+  }
+
+  /** The open batch is about to be closed. */
+  pass(): void {
+    this.#departure?.pass();
+  }
+
+  batchClosed(): void {
+    this.#departure?.batchClosed();
+  }
+
+  /** A frame from the primary of another shard. Throws `TruncatedError`. */
+  receive(fromMemberId: string, bytes: Uint8Array, nowMs: number): void {
+    const frame = decodeFrame(bytes);
+    if (frame === null) return;
+    this.active = true;
+    if (frame.from !== this.#host.shard) {
+      this.#arrivals.heard(frame, nowMs);
+    } else if (frame.type === 'ask') {
+      this.#asked(fromMemberId, frame.number);
+    } else if (frame.type === 'ended') {
+      this.#ended(frame.number);
+    } else if (frame.number === this.#departure?.number) {
+      this.#departure.heard(frame, nowMs);
+    }
+  }
+
+  /** Does what can be done now; between units, while this member serves as the primary. */
+  run(nowMs: number): void {
+    const { ledger } = this.#host;
+    this.#arrivals.run(nowMs);
+    for (const leaving of ledger.leaving.values()) this.#follow(leaving, nowMs);
+    for (const number of this.#telling.keys()) {
+      if (!ledger.leaving.has(number)) this.#telling.delete(number);
+    }
+    const departure = this.#departure;
+    if (departure !== null) {
+      const { holds } = departure;
+      departure.run(nowMs);
+      if (departure.phase === 'over') this.#departed(departure, nowMs);
+      if (holds && !departure.holds) this.#host.waitersMayGo();
+    }
+    this.#letGo(nowMs);
+    if (this.#departure === null) this.#startNext(nowMs);
+    this.active =
+      this.#departure !== null ||
+      this.#gone.length > 0 ||
+      this.#goal.length > 0 ||
+      ledger.leaving.size > 0 ||
+      ledger.coming.size > 0;
+  }
+
+  status(nowMs: number): MovesStatus {
+    const departure = this.#departure;
+    const { ledger } = this.#host;
+    let slotsToGo = 0;
+    for (const { slots } of this.#goal) {
+      for (const [first, last] of slots) {
+        for (let slot = first; slot <= last; slot++) if (this.#host.owns(slot)) slotsToGo++;
+      }
+    }
+    let importing = 0;
+    for (const { first, last } of ledger.coming.values()) importing += last - first + 1;
+    return {
+      slotsToGo,
+      importing,
+      moving:
+        departure === null
+          ? null
+          : {
+              slots: [departure.order.first, departure.order.last],
+              to: departure.order.to,
+              keys: departure.keys,
+              bytes: departure.bytes,
+              state: departure.holds ? 'deciding' : 'copying',
+            },
+      lastFailure:
+        this.#failure === null
+          ? null
+          : { reason: this.#failure.reason, agoMs: Math.round(nowMs - this.#failure.atMs) },
+    };
+  }
+
+  /** One that this primary has not begun is over; of what was decided the other shard has to know. */
+  #follow({ number, first, last, to, verdict }: Leaving, nowMs: number): void {
+    if (verdict === 'undecided') {
+      if (number === this.#departure?.number) return;
+      this.#abandon(number);
+      return;
+    }
+    let telling = this.#telling.get(number);
+    if (telling === undefined) {
+      telling = { saidMs: Number.NEGATIVE_INFINITY, forgetIndex: 0 };
+      this.#telling.set(number, telling);
+      if (verdict === 'released') this.#gone.push({ first, last, to, sinceMs: nowMs });
+    }
+    if (telling.forgetIndex > this.#host.appliedIndex) return;
+    if (nowMs - telling.saidMs < SAID_AGAIN_MS) return;
+    telling.saidMs = nowMs;
+    const released = verdict === 'released';
+    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });
+  }
+
+  /** Another primary had begun it. */
+  #abandon(number: number): void {
+    const telling = this.#telling.get(number);
+    if (telling !== undefined && telling.forgetIndex > this.#host.appliedIndex) return;
+    const index = this.#host.propose(encodeMoveEntry({ op: 'abort', number }));
+    if (index !== 0)
+      this.#telling.set(number, { saidMs: Number.NEGATIVE_INFINITY, forgetIndex: index });
+  }
+
+  #asked(asker: string, number: number): void {
+    const { ledger, shard } = this.#host;
+    const telling = this.#telling.get(number);
+    if (ledger.leaving.has(number)) {
+      if (telling !== undefined) telling.saidMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
+    if (number >= ledger.nextNumber || !this.#host.isSure()) return;
+    // one that was begun by members that are lost, and that this log does not know
+    const isLost = generationOf(number) < generationOf(ledger.nextNumber);
+    if (isLost) this.#host.answer(asker, { type: 'verdict', from: shard, number, released: false });
+    else this.#host.answer(asker, { type: 'over', from: shard, number });
+  }
+
+  #ended(number: number): void {
+    const telling = this.#telling.get(number);
+    const leaving = this.#host.ledger.leaving.get(number);
+    if (telling === undefined || leaving === undefined || leaving.verdict === 'undecided') return;
+    if (telling.forgetIndex > this.#host.appliedIndex) return;
+    telling.forgetIndex = this.#host.propose(encodeMoveEntry({ op: 'forget', number }));
+  }
+
+  #departed(departure: Departure, nowMs: number): void {
+    this.#departure = null;
+    const { failure } = departure;
+    if (failure !== '') this.#failure = { reason: failure, atMs: nowMs };
+  }
+
+  /** Clients are sent on when they can be told where: the new owner says that it is. */
+  #letGo(nowMs: number): void {
+    const still: Gone[] = [];
+    const arrived: Gone[] = [];
+    for (const gone of this.#gone) {
+      const isKnown = this.#host.ownerOf(gone.first) === gone.to;
+      if (isKnown || nowMs - gone.sinceMs > LONGEST_WAIT_MS) arrived.push(gone);
+      else still.push(gone);
+    }
+    if (arrived.length === 0) return;
+    this.#gone = still;
+    for (const { first, last } of arrived) this.#host.moved(first, last);
+    this.#host.waitersMayGo();
+  }
+
+  #startNext(nowMs: number): void {
+    const { mayBegin, checkpointIsDue } = this.#host;
+    if (this.#goal.length === 0 || !mayBegin || checkpointIsDue) return;
+    if (this.#failure !== null && nowMs - this.#failure.atMs < PAUSE_MS) return;
+    const order = this.#nextSlice();
+    if (order === null) this.#goal = [];
+    else this.#departure = new Departure(this.#host, order, nowMs);
+  }
+
+  #nextSlice(): Order | null {
+    const host = this.#host;
+    const { keys } = host;
+    for (const { shard: to, slots } of this.#goal) {
+      for (const [from, until] of slots) {
+        let first = from;
+        while (first <= until && !host.owns(first)) first++;
+        if (first > until) continue;
+        let last = first;
+        let count = keys.countKeysInSlot(first);
+        while (last < until && last - first + 1 < SLICE_SLOTS && host.owns(last + 1)) {
+          count += keys.countKeysInSlot(last + 1);
+          if (count > SLICE_KEYS) break;
+          last++;
+        }
+        return { first, last, to };
+      }
+    }
+    return null;
+  }
+}

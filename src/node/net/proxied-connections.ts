@@ -1,0 +1,230 @@
+/**
+ * Clients that another member serves, at the member that they came by: each has a connection of his own to that
+ * member's peer port, which begins with who he is (proxy-handshake.ts). From then on bytes pass both ways, unread.
+ *
+ * Invariants: what the client has sent is kept until the other member has said that it takes him, so that nothing is
+ * sent twice; each side is read only while little waits for the other; when one side has said all the other hears
+ * that, and when one is gone the other is closed.
+ */
+import type { TLSSocket } from 'node:tls';
+import { ByteWriter, text } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
+import type {
+  ClientConnection,
+  ClientHandler,
+  Forwarder,
+  Way,
+  WayEvents,
+} from '#node/shard/ports.ts';
+import { Connection } from './connection.ts';
+import { FRAME_CLIENT, FRAME_HEADER_BYTES, writeFrame } from './frames.ts';
+import { type HeldConnection, isHeld } from './client-socket.ts';
+import { encodeIntroduction } from './proxy-handshake.ts';
+import type { PeerLinks } from './peers.ts';
+
+/** A side is not read while more than this waits for the other. */
+const MOST_WAITING_BYTES = 64 * 1024;
+/**
+ * Who takes nothing of what waits for him may have been given up by the member that serves him, which shows only when
+ * that is read on: now and then a part more is, up to a limit.
+ */
+const LOOK_ON_EVERY_MS = 10_000;
+const LOOK_ON_BYTES = 1024 * 1024;
+const MOST_LOOKED_ON_BYTES = 16 * 1024 * 1024;
+/** Longest time until the other member has taken the client. */
+const OPENING_TIMEOUT_MS = 2000;
+/** Longest time for answers after the listener has closed. */
+const CLOSE_TIMEOUT_MS = 10_000;
+
+export class Passages implements Forwarder {
+  readonly #links: PeerLinks;
+  readonly #open = new Map<Passage, string>();
+
+  constructor(links: PeerLinks) {
+    this.#links = links;
+  }
+
+  open(client: ClientConnection, memberId: string, profile: object, events: WayEvents): Way | null {
+    invariant(isHeld(client), 'a client of this shell');
+    const socket = this.#links.dialFor(memberId);
+    if (socket === null) return null;
+    const { remoteAddress, localAddress, tls, listener } = client;
+    const { memberId: from } = this.#links;
+    const to = memberId;
+    const passage = new Passage(
+      client,
+      socket,
+      encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
+      {
+        opened: () => events.opened(),
+        closed: (reason) => {
+          this.#open.delete(passage);
+          events.closed(reason);
+        },
+      },
+    );
+    this.#open.set(passage, memberId);
+    return passage;
+  }
+
+  /** The link to that member is down. */
+  lost(memberId: string): void {
+    for (const [passage, to] of this.#open) if (to === memberId) passage.close();
+  }
+}
+
+class Passage implements Way {
+  readonly #client: HeldConnection;
+  readonly #far: Connection;
+  readonly #events: WayEvents;
+  readonly #timer: NodeJS.Timeout;
+  /** What has come from the other member before the client was given over. */
+  readonly #early = new ByteWriter();
+  #state: 'opening' | 'opened' | 'passing' = 'opening';
+  #reason = '';
+  /** The other member is not read while more than this waits for the client. */
+  #roomForClient = MOST_WAITING_BYTES;
+  #lookOnTimer: NodeJS.Timeout | null = null;
+
+  constructor(
+    client: HeldConnection,
+    socket: TLSSocket,
+    introduction: Uint8Array,
+    events: WayEvents,
+  ) {
+    this.#client = client;
+    this.#events = events;
+    this.#timer = setTimeout(() => this.#fail('it takes too long'), OPENING_TIMEOUT_MS);
+    socket.setNoDelay(true);
+    socket.on('error', (error) => {
+      this.#reason ||= error.message;
+    });
+    this.#far = new Connection({
+      id: 0,
+      socket,
+      tls: true,
+      listener: '',
+      byStream: false,
+      closeTimeoutMs: CLOSE_TIMEOUT_MS,
+      stats: { inputBytes: 0, outputBytes: 0 },
+    });
+    const handler: ClientHandler = {
+      data: (bytes, start, end) => this.#answered(bytes, start, end),
+      drained: () => undefined,
+      ended: () => this.#fail('closed by the other member'),
+      closed: () => this.#closed(),
+    };
+    this.#far.begin(handler, () => undefined);
+    socket.once('secureConnect', () => {
+      const frame = new ByteWriter();
+      writeFrame(frame, FRAME_CLIENT, introduction);
+      this.#far.send(frame.bytes, 0, frame.length);
+    });
+  }
+
+  take(first: Uint8Array): void {
+    invariant(this.#state === 'opened', 'a way is taken once it is open');
+    this.#state = 'passing';
+    const client = this.#client;
+    const far = this.#far;
+    client.send(this.#early.bytes, FRAME_HEADER_BYTES, this.#early.length);
+    far.follow(this.#toClient(), () => undefined);
+    client.follow(this.#fromClient(), () => this.#dismiss());
+    far.send(first, 0, first.length);
+    far.resume();
+    if (client.hasEnded) far.finish();
+    else if (far.bufferedBytes <= MOST_WAITING_BYTES) client.resume();
+  }
+
+  close(): void {
+    this.#far.destroy();
+    if (this.#state === 'passing') this.#client.destroy();
+  }
+
+  /** The answer to the introduction, and what may stand behind it. */
+  #answered(bytes: Uint8Array, start: number, end: number): void {
+    const early = this.#early;
+    early.raw(bytes, start, end);
+    if (this.#state === 'opened' || early.length < FRAME_HEADER_BYTES) return;
+    if (early.bytes[FRAME_HEADER_BYTES - 1] !== FRAME_CLIENT) {
+      this.#fail(`refused: ${text(early.bytes, FRAME_HEADER_BYTES, early.length)}`);
+      return;
+    }
+    clearTimeout(this.#timer);
+    this.#far.pause();
+    this.#state = 'opened';
+    this.#events.opened();
+  }
+
+  #toClient(): ClientHandler {
+    const client = this.#client;
+    const far = this.#far;
+    return {
+      data: (bytes, start, end) => {
+        client.send(bytes, start, end);
+        if (client.bufferedBytes <= this.#roomForClient) return;
+        far.pause();
+        this.#lookOnTimer ??= setTimeout(() => this.#lookOn(), LOOK_ON_EVERY_MS);
+      },
+      drained: () => client.resume(),
+      ended: () => {
+        client.close();
+        far.close();
+      },
+      closed: () => {
+        client.close();
+        this.#closed();
+      },
+    };
+  }
+
+  #fromClient(): ClientHandler {
+    const client = this.#client;
+    const far = this.#far;
+    return {
+      data: (bytes, start, end) => {
+        far.send(bytes, start, end);
+        if (far.bufferedBytes > MOST_WAITING_BYTES) client.pause();
+      },
+      drained: () => {
+        this.#stopLookingOn();
+        this.#roomForClient = MOST_WAITING_BYTES;
+        far.resume();
+      },
+      // his last commands are still answered
+      ended: () => far.finish(),
+      closed: () => far.close(),
+    };
+  }
+
+  #lookOn(): void {
+    this.#lookOnTimer = null;
+    const room = this.#client.bufferedBytes + LOOK_ON_BYTES;
+    if (room > MOST_LOOKED_ON_BYTES) return;
+    this.#roomForClient = room;
+    this.#far.resume();
+  }
+
+  #stopLookingOn(): void {
+    if (this.#lookOnTimer !== null) clearTimeout(this.#lookOnTimer);
+    this.#lookOnTimer = null;
+  }
+
+  /** What the client has sent is still answered, then he is closed. */
+  #dismiss(): void {
+    this.#client.pause();
+    this.#far.finish();
+    setTimeout(() => this.close(), CLOSE_TIMEOUT_MS).unref();
+  }
+
+  #fail(reason: string): void {
+    this.#reason ||= reason;
+    this.#far.destroy();
+  }
+
+  #closed(): void {
+    clearTimeout(this.#timer);
+    this.#stopLookingOn();
+    this.#events.closed(this.#reason);
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * What a shard is to begin with: a snapshot file that is brought to each of its first voters while they belong to no
+ * shard yet. It waits in a folder of its own until a bootstrap record names it (`storage.ts` then puts it where the
+ * log begins after it).
+ *
+ *   pieces, in order → checked as they come, written aside → whole: durable under its name → held
+ *
+ * Invariants: what is held was checked to its end, is durable, and is for this very member; whoever brings another one
+ * takes away what was there before. Until then nothing but this folder has changed.
+ */
+import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
+import { invariant } from '#base/invariant.ts';
+import type {
+  Answer,
+  BootstrapRecord,
+  HeldSeed,
+  Refusal,
+  Seed,
+  SeedCheck,
+} from '#node/admin/handler.ts';
+import type { SeedKeeper } from '#node/admin/member-admin.ts';
+import {
+  openSnapshots,
+  type SnapshotDirectory,
+  type SnapshotOptions,
+} from '#node/log/snapshot/files.ts';
+import type { FrameSink } from '#node/log/snapshot/sink.ts';
+import { SEED_INDEX, SEED_TERM, type SnapshotHead, TRAILER_BYTES } from '#node/snapshot/format.ts';
+import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#node/snapshot/reader.ts';
+
+/** Checked in one go: some milliseconds, on a member that serves nobody. */
+const SLICE_BYTES = 256 << 10;
+/** Taken and not on disk yet, above which who brings more has to wait. */
+const MOST_PENDING_BYTES = 8 << 20;
+const DISK_PAUSE_MS = 5;
+
+export interface SeedOptions {
+  /** Where it waits, and how it is written. */
+  readonly storage: SnapshotOptions;
+  readonly memberId: string;
+  /** '' when the member does not know it. */
+  readonly clusterId: string;
+  readonly shard: string;
+}
+
+/** A file that is being brought. */
+interface Incoming {
+  readonly reader: SnapshotReader;
+  readonly sink: FrameSink;
+  sizeBytes: number;
+  state: 'open' | 'publishing';
+}
+
+interface Held extends HeldSeed {
+  readonly clusterId: string;
+  readonly sizeBytes: number;
+}
+
+export class Seeds implements SeedKeeper {
+  readonly #options: SeedOptions;
+  readonly #files: SnapshotDirectory;
+  #held: Held | null;
+  #incoming: Incoming | null = null;
+  /** Why the last one that was whole could not be kept; told once. */
+  #failure = '';
+  /** Pieces are taken one after the other. */
+  #taking: Promise<unknown> = Promise.resolve();
+
+  /** Throws the system's error, or for want of a key. */
+  constructor(options: SeedOptions) {
+    this.#options = options;
+    this.#files = openSnapshots(options.storage);
+    this.#held = this.#find();
+  }
+
+  get held(): HeldSeed | null {
+    if (this.#held === null) return null;
+    const { digest, records, voters } = this.#held;
+    return { digest, records, voters };
+  }
+
+  put(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>> {
+    const taken = this.#taking.then(() => this.#put(offset, octets));
+    this.#taking = taken.catch(() => undefined);
+    return taken;
+  }
+
+  async finish(sizeBytes: number): Promise<Answer<Seed | SeedCheck>> {
+    await this.#taking;
+    if (this.#failure !== '') {
+      const message = this.#failure;
+      this.#failure = '';
+      return { refusal: { status: 503, error: 'SeedNotKept', message } };
+    }
+    const incoming = this.#incoming;
+    const have = incoming?.sizeBytes ?? this.#held?.sizeBytes ?? 0;
+    if (have !== sizeBytes) return wrongOffset(have);
+    if (incoming === null) {
+      invariant(this.#held !== null, 'what has bytes is held or comes');
+      const { digest, records } = this.#held;
+      return { ok: { digest, records } };
+    }
+    if (incoming.state === 'open') {
+      const damage = this.#publish(incoming);
+      if (damage !== null) return damage;
+    }
+    return { ok: { checkedBytes: sizeBytes } };
+  }
+
+  /** Why a member that has this record may not begin; null when it holds what the record names. */
+  misfit(record: BootstrapRecord): string | null {
+    const held = this.#held;
+    const wanted = record.seed?.digest ?? '';
+    if (held === null) return `nothing is held here, and the shard begins with ${wanted}`;
+    if (held.digest !== wanted) return `${held.digest} is held here, not ${wanted}`;
+    const voters = new Set(record.voters.map(({ memberId }) => memberId));
+    const same = voters.size === held.voters.length && held.voters.every((id) => voters.has(id));
+    return same && held.clusterId === record.clusterId
+      ? null
+      : 'what is held here is for other members';
+  }
+
+  /** Lets go of the folder, in which what is held stays. */
+  async close(): Promise<void> {
+    this.#incoming = null;
+    await this.#files.close();
+  }
+
+  async #put(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>> {
+    if (offset === 0) this.#begin();
+    const incoming = this.#incoming;
+    if (incoming?.state !== 'open' || offset !== incoming.sizeBytes) {
+      return wrongOffset(incoming?.sizeBytes ?? 0);
+    }
+    for (let at = 0; at < octets.length; at += SLICE_BYTES) {
+      const slice = octets.subarray(at, at + SLICE_BYTES);
+      const damage = this.#check(incoming, () => incoming.reader.push(slice));
+      if (damage !== null) return damage;
+      incoming.sink.write(slice);
+      incoming.sizeBytes += slice.length;
+      await turn();
+    }
+    const { sink } = incoming;
+    while (sink.pendingBytes > MOST_PENDING_BYTES) await delay(DISK_PAUSE_MS);
+    if (sink.error === null) return { ok: {} };
+    this.#drop(incoming);
+    return { refusal: { status: 503, error: 'SeedNotKept', message: sink.error.message } };
+  }
+
+  #begin(): void {
+    this.#incoming?.sink.abandon();
+    this.#failure = '';
+    this.#held = null;
+    this.#files.remove(SEED_INDEX);
+    this.#incoming = {
+      reader: new SnapshotReader(null),
+      sink: this.#files.create(SEED_INDEX, SEED_TERM),
+      sizeBytes: 0,
+      state: 'open',
+    };
+  }
+
+  #drop(incoming: Incoming): void {
+    incoming.sink.abandon();
+    if (this.#incoming === incoming) this.#incoming = null;
+  }
+
+  /** Reads on; what is wrong with the file, which is given up then. */
+  #check(incoming: Incoming, read: () => void): { readonly refusal: Refusal } | null {
+    let message: string | null = null;
+    try {
+      read();
+      const { head } = incoming.reader;
+      if (head !== null) message = this.#unfit(head);
+    } catch (error) {
+      if ((error as { code?: string }).code !== 'SNAPSHOT_CORRUPT') throw error;
+      ({ message } = error as Error);
+    }
+    if (message === null) return null;
+    this.#drop(incoming);
+    return { refusal: { status: 400, error: 'BadSeed', message } };
+  }
+
+  /** What is in the way of a shard that begins with a file of this head. */
+  #unfit(head: SnapshotHead): string | null {
+    const { clusterId, shard, memberId } = this.#options;
+    const { membership, settings, ownership } = head;
+    if (clusterId !== '' && head.clusterId !== clusterId) {
+      return `this is for the cluster ${head.clusterId}, not ${clusterId}`;
+    }
+    if (head.shard !== shard) return `this is for shard ${head.shard}, not ${shard}`;
+    if (!membership.voters.includes(memberId)) return `this is not for ${memberId}`;
+    const first = head.index === SEED_INDEX && head.term === SEED_TERM && head.configIndex === 0;
+    const bare = membership.learners.length + settings.length + ownership.length === 0;
+    return first && bare ? null : 'this is a snapshot of a log, and no shard can begin with it';
+  }
+
+  /** Makes the file durable; what is wrong with it when it is not whole. */
+  #publish(incoming: Incoming): { readonly refusal: Refusal } | null {
+    const { reader, sink, sizeBytes } = incoming;
+    let content: Seed = { digest: '', records: 0 };
+    const damage = this.#check(incoming, () => {
+      content = reader.end();
+    });
+    if (damage !== null) return damage;
+    const { head } = reader;
+    invariant(head !== null, 'what is whole has a head');
+    const { clusterId, membership } = head;
+    incoming.state = 'publishing';
+    sink.publish((error) => {
+      if (this.#incoming !== incoming) return;
+      this.#incoming = null;
+      if (error === null) {
+        const { digest, records } = content;
+        this.#held = { digest, records, voters: membership.voters, clusterId, sizeBytes };
+      } else this.#failure = error.message;
+    });
+    return null;
+  }
+
+  /** What was held before this start. */
+  #find(): Held | null {
+    const file = this.#files.files.at(-1);
+    if (file === undefined) return null;
+    const { index, sizeBytes } = file;
+    try {
+      const end = this.#files.read(index, sizeBytes - TRAILER_BYTES, TRAILER_BYTES);
+      const content = readSnapshotTrailer(end);
+      let head: SnapshotHead | null = null;
+      for (
+        let bytes = SLICE_BYTES;
+        head === null && bytes < 2 * sizeBytes + SLICE_BYTES;
+        bytes *= 2
+      ) {
+        head = readSnapshotHead(this.#files.read(index, 0, bytes));
+      }
+      if (head === null || this.#unfit(head) !== null) return null;
+      const { clusterId, membership } = head;
+      return { ...content, voters: membership.voters, clusterId, sizeBytes };
+    } catch (error) {
+      const { code } = error as { code?: string };
+      if (code === 'SNAPSHOT_DAMAGED' || code === 'SNAPSHOT_CORRUPT') return null;
+      throw error;
+    }
+  }
+}
+
+function wrongOffset(offset: number): { readonly refusal: Refusal } {
+  const message = `${offset} bytes are here`;
+  return { refusal: { status: 409, error: 'WrongOffset', message, details: { offset } } };
+}

@@ -1,0 +1,563 @@
+/**
+ * The node: wires the pure member to log, sockets and admin API. Nothing is decided here.
+ *
+ * A disk starts unformed: it has a memberId, answers the admin API, and waits for the bootstrap record of its
+ * shard. From then on the member runs for as long as the process does.
+ */
+import { createHash, randomBytes, randomInt } from 'node:crypto';
+import { availableParallelism } from 'node:os';
+import { performance } from 'node:perf_hooks';
+import type { Logger } from 'pino';
+import type { Clock } from '#base/clock.ts';
+import { InvariantError } from '#base/invariant.ts';
+import { Prng } from '#base/prng.ts';
+import { AdminServer } from '#node/admin/admin.ts';
+import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
+import { logMemberEvents } from '#node/admin/event-log.ts';
+import { MemberAdmin, type NodeFacts, roleOf } from '#node/admin/member-admin.ts';
+import { ProbeServer } from '#node/admin/probes.ts';
+import { processFacts } from '#node/admin/process-info.ts';
+import { Metrics } from '#node/admin/metrics/registry.ts';
+import { sampleOf } from '#node/admin/metrics/sample.ts';
+import type { MetricsSample } from '#node/admin/metrics/metrics.ts';
+import { CLIENT_LISTENER } from '#node/cluster/descriptor.ts';
+import { CommandIndex } from '#node/commands/command-index.ts';
+import { admittedCommands } from '#node/commands/table.ts';
+import { affordableIoThreads } from '#node/config/budget.ts';
+import type { Options } from '#node/config/options.ts';
+import { isDamage, LogCorruptionError } from '#node/log/errors.ts';
+import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
+import type { Log } from '#node/log/log.ts';
+import { ClientListener } from '#node/net/clients.ts';
+import type { PeerIdentity } from '#node/net/hello.ts';
+import { clusterIdOf } from '#node/net/identity.ts';
+import { TlsFiles } from '#node/net/tls-files.ts';
+import { Porters, portersBy } from '#node/io-threads/pool.ts';
+import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { NO_PULSE } from '#node/raft/options.ts';
+import { connectionBytes } from '#node/session/connection/client-memory.ts';
+import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
+import { Member } from '#node/shard/member.ts';
+import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
+import type { Directory } from '#node/shard/directory.ts';
+import type { MemberOptions } from '#node/shard/options.ts';
+import { Ownership } from '#node/shard/slots/ownership.ts';
+import { GarbageWatch } from './gc-monitor.ts';
+import { Loop } from './loop.ts';
+import { luaParts } from './lua-program.ts';
+import { Neighbours } from './peers.ts';
+import { Seeds } from './initial-snapshot.ts';
+import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
+import { type OpenedStorage, Storage } from './storage.ts';
+
+/** Time for an answer to leave before the process ends. */
+const FAREWELL_MS = 100;
+
+const clock: Clock = {
+  monotonicMs: () => performance.now(),
+  wallMs: () => Date.now(),
+};
+
+/** The member was removed from its shard; not a fault, but it has to start again. */
+class SetAsideError extends Error {
+  readonly code = 'SET_ASIDE';
+
+  constructor(memberId: string) {
+    super(
+      `the shard goes on without ${memberId}: its log is set aside, and this disk starts anew under another memberId`,
+    );
+  }
+}
+
+/** What ends the process from outside the flow of calls. */
+export type Fatal = (error: unknown, what: string) => never;
+
+export class Node implements NodeFacts {
+  readonly name: string;
+  readonly memberId: string;
+  readonly clusterId: string;
+  readonly shard: string;
+  readonly kind: 'data' | 'log';
+  readonly version: string;
+  readonly maxmemoryBytes: number;
+  readonly handOverTimeoutMs: number;
+  member: Member | null = null;
+  damage: NodeFacts['damage'] = null;
+  readonly #options: Options;
+  readonly #logger: Logger;
+  readonly #fatal: Fatal;
+  readonly #storage: Storage;
+  readonly #identity: Identity<BootstrapRecord, PeerHint>;
+  readonly #clientTls: TlsFiles | null;
+  readonly #peerTls: TlsFiles | null;
+  readonly #neighbours: Neighbours;
+  readonly #admin: AdminServer;
+  readonly #probes: ProbeServer;
+  readonly #commands: CommandIndex;
+  readonly #runId = randomBytes(20).toString('hex');
+  #clients: ClientListener | null = null;
+  /** Null once the disk belongs to a shard. */
+  #seeds: Seeds | null;
+  #sentinel: SentinelPort | null = null;
+  readonly #loop: Loop;
+  #stopping = false;
+
+  constructor(options: Options, log: Logger, version: string, fatal: Fatal) {
+    this.#fatal = fatal;
+    this.#options = options;
+    const testing = options.enableTestCommands === 'yes';
+    this.#commands = new CommandIndex(admittedCommands(testing, options.engineVersion));
+    this.#logger = log;
+    this.#loop = this.#newLoop();
+    this.version = version;
+    this.name = options.member;
+    this.shard = options.shard;
+    this.kind = options.kind;
+    this.maxmemoryBytes = options.maxmemory;
+    this.handOverTimeoutMs = options.handOverTimeoutMs;
+    this.#storage = new Storage(options, log, clock, {
+      persisted: (seq) => this.member?.persisted(seq),
+      failed: (error) => fatal(error, 'a write to the log failed'),
+    });
+    this.#identity = openIdentityOrDamage<BootstrapRecord, PeerHint>(options.dataDir);
+    this.memberId = this.#identity.memberId;
+    if (this.#identity.damage !== null) this.#reportDamage(this.#identity.damage);
+    this.#clientTls = this.#tlsFiles(options.clientTlsDir);
+    this.#peerTls = this.#tlsFiles(options.peerTlsDir);
+    const peerTls = this.#peerTls;
+    const ownCluster = peerTls === null ? '' : clusterIdOf(peerTls.current.cert);
+    this.clusterId = this.record?.clusterId ?? ownCluster;
+    this.#neighbours = new Neighbours({
+      self: this.#self(),
+      options,
+      tls: peerTls,
+      clientTls: this.#clientTls !== null,
+      log,
+      guest: () => this.#probes.guest(),
+      mapChanged: () => this.#loop.wakeAtOnce(),
+      frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
+      client: (who, take) =>
+        this.#clients === null ? 'this member serves no clients' : this.#clients.adopt(who, take),
+      lost: (memberId) => this.#clients?.lost(memberId),
+    });
+    this.#admin = new AdminServer(
+      {
+        host: options.adminHost,
+        port: options.adminPort,
+        clusterId: this.clusterId,
+        tls: this.#peerTls,
+      },
+      new MemberAdmin(this),
+    );
+    this.#seeds = this.everFormed
+      ? null
+      : new Seeds({
+          storage: this.#storage.seedOptions,
+          memberId: this.memberId,
+          clusterId: this.clusterId,
+          shard: this.shard,
+        });
+    const metrics = new Metrics(
+      { sample: () => this.#sample() },
+      {
+        labels: {
+          memorycluster: options.cluster,
+          namespace: options.namespace,
+          shard: options.shard,
+          member: options.member,
+        },
+      },
+    );
+    this.#probes = new ProbeServer(
+      {
+        onBeat: (lateMs) => {
+          metrics.loopLateNs.record(1 + Math.round(lateMs * 1e6));
+          this.#storage.lookAtSyncs(lateMs);
+        },
+        host: options.metricsHost,
+        port: options.metricsPort,
+        livenessSilenceMs: options.livenessSilenceMs,
+        onError: (error) => fatal(error, 'there are no probes any more'),
+      },
+      { ready: () => this.#readiness(), metrics: () => metrics.text() },
+    );
+  }
+
+  // NodeFacts
+
+  get record(): BootstrapRecord | null {
+    return this.#identity.record;
+  }
+
+  get ready(): boolean {
+    return this.#readiness().ready && this.disk.healthy;
+  }
+
+  get everFormed(): boolean {
+    return this.#identity.everFormed;
+  }
+
+  get seeds(): Seeds | null {
+    return this.everFormed ? null : this.#seeds;
+  }
+
+  get disk(): NodeFacts['disk'] {
+    return this.#storage.space;
+  }
+
+  get clientHost(): string {
+    return this.#neighbours.clientHost;
+  }
+
+  get certificates(): NodeFacts['certificates'] {
+    const when = (files: TlsFiles | null): string =>
+      files === null ? '' : new Date(files.current.notAfterMs).toISOString();
+    return { clientNotAfter: when(this.#clientTls), peerNotAfter: when(this.#peerTls) };
+  }
+
+  get quorum(): boolean {
+    const { member } = this;
+    if (member === null) return false;
+    if (member.raft.role === 'leader') return member.leaseHolds();
+    const heardMs = Math.max(member.leaderContactMs, member.pulseHeardMs);
+    return clock.monotonicMs() - heardMs < this.#options.electionTimeoutMs * 2;
+  }
+
+  monotonicMs(): number {
+    return clock.monotonicMs();
+  }
+
+  /** For one of the first voters and for one that joins: the record says which. */
+  async form(record: BootstrapRecord): Promise<void> {
+    // the log first: a record without a log then means a log that was lost
+    let opened = await this.#storage.open();
+    this.#identity.form(record);
+    this.#logger.info({ clusterId: record.clusterId, shard: record.shard }, 'shard formed');
+    await this.#seeds?.close();
+    this.#seeds = null;
+    if (!this.#isSeeded(record)) {
+      this.#storage.dropSeed();
+    } else {
+      try {
+        opened = await this.#storage.beginAfterSeed();
+      } catch (error) {
+        // the next start goes on from here
+        this.#fatal(error, 'the shard cannot begin with what it was given');
+      }
+    }
+    await this.#startMember(record, opened);
+  }
+
+  /** The first voters hold what their shard begins with; who joins later gets it as a snapshot. */
+  #isSeeded({ seed, voters }: BootstrapRecord): boolean {
+    return seed !== undefined && voters.some(({ memberId }) => memberId === this.memberId);
+  }
+
+  readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
+    return this.#storage.readSnapshot(index, offset, maxBytes);
+  }
+
+  nameOf(memberId: string): string {
+    return this.#neighbours.nameOf(memberId);
+  }
+
+  setAside(): void {
+    this.#identity.setAside();
+    // nothing more is done under the old memberId; the next start has a new one
+    this.member = null;
+    setTimeout(() => this.#fatal(new SetAsideError(this.memberId), 'starting anew'), FAREWELL_MS);
+  }
+
+  keepPeers(peers: readonly PeerHint[]): Promise<void> {
+    this.#identity.keepPeers(peers);
+    this.#neighbours.use(peers);
+    return Promise.resolve();
+  }
+
+  // Life
+
+  async start(): Promise<void> {
+    await Promise.all([this.#probes.start(), this.#neighbours.listen()]);
+    this.#clientTls?.start();
+    this.#peerTls?.start();
+    // a bootstrap that arrives from here on starts the member itself
+    const { record } = this;
+    await this.#admin.listen();
+    this.#logger.info({ memberId: this.memberId, formed: record !== null }, 'node started');
+    if (record === null) return;
+    try {
+      await this.#startMember(record, await this.#storage.reopen(this.#isSeeded(record)));
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.#reportDamage(error);
+      // other members count a voter with an open link as present, and would refuse a recovery
+      this.#neighbours.links.close();
+    }
+  }
+
+  /** The process stays up without a member, so that the operator can see the damage and decide on a rebuild. */
+  #reportDamage({ code, message }: Error & { readonly code: string }): void {
+    this.damage = { code, message };
+    this.#logger.error({ code, reason: message }, 'the data of this member is damaged');
+  }
+
+  /** SIGTERM: hand over, say goodbye by redirects, close, sync. */
+  async stop(signal: string): Promise<void> {
+    if (this.#stopping) return;
+    this.#stopping = true;
+    this.#logger.info({ signal }, 'stopping');
+    const { member } = this;
+    if (member?.state === 'primary' && member.raft.membership.voters.length > 1) {
+      const result = await member.handOver({
+        configIndex: member.raft.configIndex,
+        term: member.raft.term,
+        target: '',
+        timeoutMs: this.#options.handOverTimeoutMs,
+      });
+      this.#logger.info({ result }, 'handed over');
+    }
+    if ((member?.host.sessions.size ?? 0) > 0) await delay(this.#options.farewellMs);
+    await Promise.all([this.#clients?.close(), this.#sentinel?.close()]);
+    this.member?.flush();
+    await this.#neighbours.close();
+    await this.#storage.close();
+    this.#identity.close();
+  }
+
+  async #startMember(
+    record: BootstrapRecord,
+    { log, snapshots, recovered }: OpenedStorage,
+  ): Promise<void> {
+    const options = this.#options;
+    const voters = record.voters.map(({ memberId }) => memberId);
+    const ownership = new Ownership(record.slots);
+    const directory = this.#neighbours.formed(record, ownership, this.#identity.peers);
+    const member = new Member(
+      this.#memberOptions(record, ownership, log, directory),
+      {
+        clock,
+        disk: log,
+        snapshots,
+        peers: this.#neighbours.links,
+        events: logMemberEvents(this.#logger),
+        lua: luaParts(this.#logger),
+        pulse: this.#neighbours.pulse.command,
+        forwarder: this.#neighbours.passages,
+        outdated: () => this.setAside(),
+        wake: () => this.#loop.wake(),
+        wakeAtOnce: () => this.#loop.wakeAtOnce(),
+      },
+      recovered({ voters, learners: [] }),
+    );
+    this.member = member;
+    this.#loop.start();
+    if (this.kind === 'log') return;
+    const bytesEach = connectionBytes({ tls: this.#clientTls !== null });
+    this.#clients = new ClientListener(
+      {
+        listener: CLIENT_LISTENER,
+        host: options.clientHost,
+        port: options.clientPort,
+        tls: this.#clientTls,
+        clientAuth: options.clientAuth,
+        maxConnections: options.maxConnections,
+        hasMemoryFor: (count) => member.host.clientMemory.hasRoomFor(count * bytesEach),
+        keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
+        takers: this.#porters(),
+      },
+      member.host,
+    );
+    const port = await this.#clients.listen();
+    this.#logger.info({ port, tls: this.#clientTls !== null }, 'listening for clients');
+    if (!ownership.isWhole || sentinelPortOf(options) === 0) return;
+    this.#sentinel = new SentinelPort({
+      options,
+      member,
+      memberId: this.memberId,
+      map: this.#neighbours.map,
+      tls: this.#clientTls,
+      clock,
+      log: this.#logger,
+    });
+    await this.#sentinel.listen();
+  }
+
+  /** Null: the command thread has all sockets itself. */
+  #porters(): Porters | null {
+    const { ioThreads, clientAuth } = this.#options;
+    const wanted = portersBy(ioThreads, availableParallelism());
+    if (wanted === null) return null;
+    const onDied = (reason: string): void =>
+      this.#logger.error({ reason }, 'a thread died; its clients were cut off');
+    const count =
+      ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(this.#options));
+    if (count === 0) return null;
+    return new Porters({ ...wanted, count, tls: this.#clientTls, clientAuth, onDied });
+  }
+
+  #newLoop(): Loop {
+    const garbage = new GarbageWatch(this.#options.memoryLimit);
+    return new Loop({
+      clock,
+      electionTimeoutMs: this.#options.electionTimeoutMs,
+      member: () => this.member,
+      ticked: ({ raft, host }, nowMs) => {
+        this.#neighbours.tick(raft, nowMs);
+        this.#sentinel?.tick();
+        garbage.check(nowMs);
+        host.clientMemory.freeBytes = garbage.freeBytes;
+      },
+      // clients of slots that have come wait at the former owner until it knows
+      slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),
+    });
+  }
+
+  #frame(from: string, frameType: number, payload: Uint8Array): void {
+    try {
+      this.member?.receive(from, frameType, payload);
+    } catch (error) {
+      if (error instanceof InvariantError || error instanceof LogCorruptionError) throw error;
+      this.#logger.error(
+        { memberId: from, frameType, reason: (error as Error).message },
+        'bad frame',
+      );
+    }
+  }
+
+  /**
+   * Kubernetes takes this for two things: whom Services lead clients to, and who counts for a disruption budget. A
+   * voter with a full disk must not count, or a drain would take one that the majority needs. A primary is ready all
+   * the same, for clients that read and delete keys. That costs no write: while it has no room, its shard takes none.
+   */
+  #readiness(): { ready: boolean; reason: string } {
+    const { member } = this;
+    if (this.#stopping) return { ready: false, reason: 'stopping' };
+    if (this.damage !== null) return { ready: false, reason: `damaged data: ${this.damage.code}` };
+    if (member === null) return { ready: false, reason: 'belongs to no shard yet' };
+    if (!member.raft.membership.voters.includes(this.memberId)) {
+      return { ready: false, reason: 'not a voter' };
+    }
+    if (!this.disk.healthy && member.state !== 'primary') {
+      return { ready: false, reason: 'the disk is full' };
+    }
+    if (!member.caughtUpOnce) return { ready: false, reason: 'catching up' };
+    return { ready: true, reason: '' };
+  }
+
+  #self(): PeerIdentity {
+    const options = this.#options;
+    return {
+      clusterId: this.clusterId,
+      shard: this.shard,
+      memberId: this.memberId,
+      name: this.name,
+      kind: this.kind,
+      host: options.advertiseHost || reachableAt(options.clientHost),
+      peerPort: options.peerPort,
+      clientPort: options.clientPort,
+      pulsePort: options.pulsePort,
+      sentinelPort: sentinelPortOf(options),
+      formatLevel: FORMAT_LEVEL,
+      takesMessages: true,
+      link: 'peer',
+    };
+  }
+
+  #memberOptions(
+    record: BootstrapRecord,
+    ownership: Ownership,
+    log: Log,
+    { logMembers, formatLevels }: Directory,
+  ): MemberOptions {
+    const options = this.#options;
+    const life = [record.clusterId, record.shard, record.createdAt].join('/');
+    const seed = createHash('sha256').update(life).digest();
+    return {
+      ...memberOptionsOf(options, log.maxPayloadBytes, ownership),
+      identity: {
+        clusterId: record.clusterId,
+        cluster: options.cluster,
+        shard: record.shard,
+        name: this.name,
+        memberId: this.memberId,
+        kind: this.kind,
+        logMembers,
+        formatLevels,
+        version: this.version,
+      },
+      raft: {
+        ...raftOptionsOf(options),
+        id: this.memberId,
+        random: new Prng(randomInt(2 ** 32)),
+        reader: log,
+        freeBytes: () => log.freeBytes,
+        votePort: NO_PULSE,
+      },
+      hashSeed: [seed.readUInt32LE(0), seed.readUInt32LE(4)],
+      commands: this.#commands,
+      randomBytes,
+      ...(options.enableTestCommands === 'yes' ? { stall } : {}),
+      ownership,
+      map: this.#neighbours.map,
+      process: () =>
+        processFacts(this.#runId, options, this.#clients?.stats ?? { accepted: 0, rejected: 0 }),
+    };
+  }
+
+  #sample(): MetricsSample {
+    const options = this.#options;
+    const { member } = this;
+    const seconds = (files: TlsFiles | null): number => (files?.current.notAfterMs ?? 0) / 1000;
+    return sampleOf({
+      member,
+      commands: this.#commands,
+      durationBoundsSeconds: COMMAND_DURATION_BOUNDS_SECONDS,
+      role: roleOf(member, this.kind),
+      info: {
+        version: this.version,
+        engine: options.engine,
+        engine_version: options.engineVersion,
+        kind: this.kind,
+        member_id: this.memberId,
+      },
+      clients: this.#clients?.stats ?? null,
+      log: this.#storage.log,
+      diskReserveBytes: options.diskReserveBytes,
+      usualSyncSeconds: this.#storage.usualSync.seconds(clock.monotonicMs()),
+      syncDurations: this.#storage.syncDurations,
+      maxmemoryBytes: options.maxmemory,
+      linkStates: this.#neighbours.links.linkStates(),
+      pulseStates: this.#neighbours.pulse.linkStates(),
+      traffic: this.#neighbours.links.traffic,
+      droppedFrames: this.#neighbours.links.droppedFrames,
+      droppedMessages: this.#neighbours.links.droppedMessages,
+      loopLagSeconds: this.#probes.takeLoopLagSeconds(),
+      notAfterSeconds: { client: seconds(this.#clientTls), peer: seconds(this.#peerTls) },
+      nowMs: clock.monotonicMs(),
+      nameOf: (memberId) => this.nameOf(memberId) || memberId,
+    });
+  }
+
+  #tlsFiles(directory: string): TlsFiles | null {
+    if (directory === '') return null;
+    return new TlsFiles({
+      directory,
+      reloadMs: this.#options.tlsReloadMs,
+      onError: (error) => this.#logger.error({ directory, reason: error.message }, 'bad TLS files'),
+    });
+  }
+}
+
+/** Stops this thread, as one slow command would. */
+function stall(durationMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
+}
+
+function delay(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** Where a listener is reached from this machine. */
+function reachableAt(host: string): string {
+  return ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
+}

@@ -1,0 +1,102 @@
+/** The port where a data member answers as a Sentinel: wiring of the room `sentinel`, like `node.ts`. */
+import type { Logger } from 'pino';
+import type { Clock } from '#base/clock.ts';
+import { invariant } from '#base/invariant.ts';
+import { SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
+import type { SlotMap } from '#node/cluster/slot-map.ts';
+import { engineOf } from '#node/commands/server/version.ts';
+import type { Options } from '#node/config/options.ts';
+import { ClientListener } from '#node/net/clients.ts';
+import type { TlsFiles } from '#node/net/tls-files.ts';
+import { Sentinel } from '#node/sentinel/sentinel.ts';
+import { connectionBytes } from '#node/session/connection/client-memory.ts';
+import type { Member } from '#node/shard/member.ts';
+
+/** Clients of Sentinel stay connected to hear of a new primary: one for each process that uses the cluster. */
+const MOST_CONNECTIONS = 4096;
+/** Enough for each of these connections to subscribe to several of Sentinel's channels. */
+const MOST_SUBSCRIPTION_BYTES = 4 * 1024 * 1024;
+/** A primary that was silent for this part of an election timeout is not named to anybody until it is heard again. */
+const SILENT = 0.5;
+/** A failover takes half a second; clients begin to give up after one. */
+const PATIENCE_ELECTIONS = 2;
+
+export interface SentinelPortOptions {
+  readonly options: Options;
+  readonly member: Member;
+  readonly memberId: string;
+  readonly map: SlotMap;
+  readonly tls: TlsFiles | null;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** 0 where the options leave no port for it. */
+export function sentinelPortOf({ kind, clientPort, sentinelPort }: Options): number {
+  return kind === 'log' || sentinelPort === clientPort ? 0 : sentinelPort;
+}
+
+export class SentinelPort {
+  readonly #sentinel: Sentinel;
+  readonly #listener: ClientListener;
+  readonly #log: Logger;
+
+  constructor({ options, member, memberId, map, tls, clock, log }: SentinelPortOptions) {
+    const { shard, electionTimeoutMs } = options;
+    const port = sentinelPortOf(options);
+    const primary = (): string => {
+      const { raft, leaderContactMs, pulseHeardMs } = member;
+      if (raft.role === 'leader') return memberId;
+      const silentMs = clock.monotonicMs() - Math.max(leaderContactMs, pulseHeardMs);
+      return silentMs > electionTimeoutMs * SILENT ? '' : raft.leaderId;
+    };
+    const { clientMemory } = member.host;
+    const bytesEach = connectionBytes({ tls: tls !== null });
+    this.#log = log;
+    this.#sentinel = new Sentinel({
+      name: options.cluster,
+      facts: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
+      clock,
+      patienceMs: electionTimeoutMs * PATIENCE_ELECTIONS,
+      maxSubscriptionBytes: Math.min(options.maxSubscriptionBytes, MOST_SUBSCRIPTION_BYTES),
+      clientMemory,
+      descriptor: () => {
+        const known = map.shard(shard);
+        invariant(known !== undefined, 'the map has the own shard since it was formed');
+        return known;
+      },
+      primary,
+    });
+    this.#listener = new ClientListener(
+      {
+        listener: SENTINEL_LISTENER,
+        host: options.clientHost,
+        port,
+        tls,
+        clientAuth: options.clientAuth,
+        maxConnections: Math.min(MOST_CONNECTIONS, options.maxConnections),
+        hasMemoryFor: (count) => clientMemory.hasRoomFor(count * bytesEach),
+        keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
+      },
+      this.#sentinel,
+    );
+  }
+
+  /** A port that somebody else has is no reason for the member not to serve its own clients. */
+  async listen(): Promise<void> {
+    try {
+      const port = await this.#listener.listen();
+      this.#log.info({ port }, 'listening for clients of Sentinel');
+    } catch (error) {
+      this.#log.warn({ reason: (error as Error).message }, 'no port for clients of Sentinel');
+    }
+  }
+
+  tick(): void {
+    this.#sentinel.tick();
+  }
+
+  async close(): Promise<void> {
+    await this.#listener.close();
+  }
+}

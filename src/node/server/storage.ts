@@ -1,0 +1,213 @@
+/**
+ * Storage: all that a member has on its disk, opened together: log, snapshots and the keys that both are
+ * encrypted with. Wiring of rooms, like `node.ts`.
+ *
+ * Invariant: log and snapshots are opened only while the identity beside them is locked by this process.
+ */
+import { existsSync, readdirSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import type { Clock } from '#base/clock.ts';
+import { Histogram } from '#base/histogram.ts';
+import { invariant } from '#base/invariant.ts';
+import type { NodeFacts } from '#node/admin/member-admin.ts';
+import { UsualSync } from '#node/admin/metrics/sync-median.ts';
+import type { Options } from '#node/config/options.ts';
+import { NO_KEYS } from '#node/log/cipher.ts';
+import { KeyFile } from '#node/log/key-file.ts';
+import type { Log } from '#node/log/log.ts';
+import { openLog, reserveFor } from '#node/log/open.ts';
+import {
+  isTemporarySnapshot,
+  moveSnapshots,
+  openSnapshots,
+  type SnapshotDirectory,
+  type SnapshotOptions,
+} from '#node/log/snapshot/files.ts';
+import { snapshotOf } from '#node/log/snapshot/format.ts';
+import type { Membership } from '#node/raft/membership.ts';
+import type { Recovered } from '#node/raft/raft.ts';
+import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
+
+const KEY_FILE_RELOAD_MS = 5000;
+
+/** The disk belongs to a shard, but its log is gone, or what the log begins after. */
+class LogLostError extends Error {
+  readonly code = 'LOG_LOST';
+
+  constructor(what: string) {
+    super(
+      `this disk belongs to a shard, but ${what} is missing: what this member acknowledged is lost, and it` +
+        ' must not vote again under its memberId. While the other voters are a healthy majority, it is rebuilt automatically.',
+    );
+  }
+}
+
+export interface StorageEvents {
+  /** See `Disk` (shard/ports.ts). */
+  persisted(seq: number): void;
+  /** A write or sync failed; the process must end. */
+  failed(error: Error): void;
+}
+
+export interface OpenedStorage {
+  readonly log: Log;
+  readonly snapshots: SnapshotDirectory;
+  /** Of the oldest entry that the log has. */
+  readonly firstIndex: number;
+  /** What Raft begins with, if `membership` is that before the first config entry. */
+  readonly recovered: (membership: Membership) => Recovered;
+}
+
+export class Storage {
+  readonly syncDurations = new Histogram();
+  readonly usualSync = new UsualSync(this.syncDurations);
+  readonly #options: Options;
+  readonly #logger: Logger;
+  readonly #clock: Clock;
+  readonly #events: StorageEvents;
+  /** Null: what is written is plaintext. */
+  readonly #keyFile: KeyFile | null;
+  #opened: OpenedStorage | null = null;
+
+  /** Throws the key file's error. */
+  constructor(options: Options, log: Logger, clock: Clock, events: StorageEvents) {
+    const { encryptionKeyFile } = options;
+    this.#options = options;
+    this.#logger = log;
+    this.#clock = clock;
+    this.#events = events;
+    this.#keyFile =
+      encryptionKeyFile === ''
+        ? null
+        : new KeyFile({
+            file: encryptionKeyFile,
+            reloadMs: KEY_FILE_RELOAD_MS,
+            onRotated: (keyId) => log.info({ keyId }, 'encryption key rotated'),
+            onError: (error) => log.error({ reason: error.message }, 'encryption keys unusable'),
+          });
+  }
+
+  /** Null before {@link open}. */
+  get log(): Log | null {
+    return this.#opened?.log ?? null;
+  }
+
+  get space(): NodeFacts['disk'] {
+    const { log } = this;
+    if (log !== null) {
+      return { healthy: !log.full, freeBytes: log.diskFreeBytes, totalBytes: log.totalBytes };
+    }
+    const { bavail, blocks, bsize } = statfsSync(this.#options.dataDir);
+    return { healthy: true, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  }
+
+  /** See {@link UsualSync.look}. */
+  lookAtSyncs(lateMs: number): void {
+    const { log } = this;
+    const nowMs = this.#clock.monotonicMs();
+    // what waits for room does not wait for a slow disk
+    this.usualSync.look(nowMs, log === null || log.full ? 0 : log.oldestUnsyncedMs(nowMs), lateMs);
+  }
+
+  /** Where what the shard is to begin with waits, and how it is written. */
+  get seedOptions(): SnapshotOptions {
+    return {
+      directory: join(this.#options.dataDir, 'seed'),
+      keys: this.#keyFile?.ring ?? NO_KEYS,
+      reserveBytes: reserveFor(this.#options.segmentBytes),
+    };
+  }
+
+  /**
+   * Opens what a disk that belongs to a shard must have. Rejects with LOG_LOST, and as {@link open}.
+   * @param seeded the log begins after what was brought before there was the shard
+   */
+  async reopen(seeded: boolean): Promise<OpenedStorage> {
+    if (!existsSync(this.#logDirectory)) throw new LogLostError(this.#logDirectory);
+    const { directory } = this.seedOptions;
+    if (seeded && existsSync(directory)) moveSnapshots(directory, this.#snapshotDirectory);
+    this.dropSeed();
+    const opened = await this.open();
+    // without it this would be the empty log of a member that may stand
+    if (seeded && opened.firstIndex === 1) throw new LogLostError('what its log begins after');
+    return opened;
+  }
+
+  /** Removes what was brought and is not wanted. */
+  dropSeed(): void {
+    const { directory } = this.seedOptions;
+    if (!existsSync(directory)) return;
+    const names = readdirSync(directory);
+    const own = names.filter((name) => snapshotOf(name) !== null || isTemporarySnapshot(name));
+    for (const name of own) rmSync(join(directory, name));
+    if (own.length === names.length) rmdirSync(directory);
+  }
+
+  /** The disk was just given a shard that begins with what was brought: the log, empty until now, begins after it. */
+  async beginAfterSeed(): Promise<OpenedStorage> {
+    await this.close();
+    this.#opened = null;
+    return await this.reopen(true);
+  }
+
+  /** Opens log and snapshots, or makes them. Rejects with the errors of {@link openLog}. */
+  async open(): Promise<OpenedStorage> {
+    const keys = this.#keyFile?.ring ?? NO_KEYS;
+    this.#keyFile?.start();
+    const snapshots = openSnapshots({
+      directory: this.#snapshotDirectory,
+      keys,
+      reserveBytes: reserveFor(this.#options.segmentBytes),
+      onError: (error) =>
+        this.#logger.warn({ reason: error.message }, 'a snapshot was not removed'),
+    });
+    await snapshots.verifyNewest();
+    const { log, recovered } = openLog({
+      directory: this.#logDirectory,
+      keys,
+      snapshots,
+      segmentBytes: this.#options.segmentBytes,
+      clock: this.#clock,
+      onPersisted: (seq) => this.#events.persisted(seq),
+      onFailed: (error) => this.#events.failed(error),
+      onFull: (full) => this.#logger.warn({ full }, 'log disk full'),
+      onSync: (durationMs) => this.syncDurations.observe(durationMs / 1000),
+    });
+    for (const { error } of snapshots.damaged) {
+      this.#logger.error({ file: error.file, reason: error.message }, 'a snapshot is damaged');
+    }
+    this.#opened = {
+      log,
+      snapshots,
+      firstIndex: recovered.firstIndex,
+      recovered: (membership) => ({
+        ...recovered,
+        snapshot: newestSnapshot(snapshots),
+        membership,
+      }),
+    };
+    return this.#opened;
+  }
+
+  /** See `SnapshotDirectory.readInSlices`; only when it is open. */
+  readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
+    invariant(this.#opened !== null, 'who has snapshots has storage');
+    return this.#opened.snapshots.readInSlices(index, offset, maxBytes);
+  }
+
+  /** Syncs what there is and closes it. */
+  async close(): Promise<void> {
+    this.#keyFile?.stop();
+    await this.#opened?.snapshots.close();
+    await this.#opened?.log.close();
+  }
+
+  get #snapshotDirectory(): string {
+    return join(this.#options.dataDir, 'snapshots');
+  }
+
+  get #logDirectory(): string {
+    return join(this.#options.dataDir, 'log');
+  }
+}

@@ -1,0 +1,177 @@
+/** Commands that wait for keys: who is served by what, in which order, in which unit, and with which rights. */
+import { expect, test } from 'vitest';
+import { APP_USER, CLOSED_DEFAULT, type TestClient, TestHost } from '#node/session/testing/host.ts';
+
+/** A host and so many connections. */
+function setUp(count: number): { host: TestHost; clients: TestClient[] } {
+  const host = new TestHost();
+  return { host, clients: Array.from({ length: count }, () => host.connect()) };
+}
+
+/** The reply of BLPOP and its like. */
+function popped(key: string, element: string): string {
+  return `*2\r\n$${key.length}\r\n${key}\r\n$${element.length}\r\n${element}\r\n`;
+}
+
+const taken = (clients: readonly TestClient[]): string[] =>
+  clients.map(({ connection }) => connection.take());
+
+test('who has waited longest for a key gets its first element, and so on', () => {
+  const { clients } = setUp(4);
+  const [first, second, third, writer] = clients;
+  for (const client of [first, second, third]) expect(client.send('blpop', 'k', 0)).toBe('');
+  expect(writer.send('rpush', 'k', 'a', 'b')).toBe(':2\r\n');
+  expect(taken([first, second, third])).toEqual([popped('k', 'a'), popped('k', 'b'), '']);
+  expect(writer.send('exists', 'k')).toBe(':0\r\n');
+  writer.send('rpush', 'k', 'c', 'd');
+  expect(taken([third])).toEqual([popped('k', 'c')]);
+  expect(writer.send('lrange', 'k', 0, -1)).toBe('*1\r\n$1\r\nd\r\n');
+});
+
+test('replies of the connection that woke others go on where they were', () => {
+  const { clients } = setUp(2);
+  const [reader, writer] = clients;
+  reader.send('blpop', 'k', 0);
+  writer.raw(
+    Buffer.from('GET x\r\nPING\r\nRPUSH k a\r\nPING\r\nGET x\r\nRPUSH k b\r\nLLEN k\r\n', 'latin1'),
+  );
+  expect(writer.connection.take()).toBe('$-1\r\n+PONG\r\n:1\r\n+PONG\r\n$-1\r\n:1\r\n:1\r\n');
+  expect(reader.connection.take()).toBe(popped('k', 'a'));
+});
+
+test('W4, W10: what a woken command takes is in the unit that woke it, and its reply waits for that batch', () => {
+  const { host, clients } = setUp(2);
+  const [reader, writer] = clients;
+  host.durable = true;
+  reader.send('blpop', 'k', 0);
+  host.units.length = 0;
+  const batch = host.keyspace.openBatch;
+  writer.send('multi');
+  writer.send('rpush', 'k', 'a');
+  writer.send('set', '{k}2', 'v');
+  writer.send('exec');
+  expect(host.units).toEqual([batch]);
+  expect([reader.session.lastWrite, reader.session.withheldIndex]).toEqual([batch, batch]);
+  reader.session.release(batch - 1);
+  expect(reader.connection.take()).toBe('');
+  host.commit();
+  expect(reader.connection.take()).toBe(popped('k', 'a'));
+});
+
+test('a client that waits for several keys gets the first in his order that has something', () => {
+  const { clients } = setUp(3);
+  const [reader, other, writer] = clients;
+  reader.send('blpop', '{k}1', '{k}2', '{k}2', 0);
+  other.send('blpop', '{k}2', 0);
+  writer.send('multi');
+  writer.send('rpush', '{k}2', 'b');
+  writer.send('rpush', '{k}1', 'a');
+  writer.send('exec');
+  expect(taken([reader, other])).toEqual([popped('{k}1', 'a'), popped('{k}2', 'b')]);
+});
+
+test('a key of another type wakes nobody, until it becomes a list', () => {
+  const { clients } = setUp(2);
+  const [reader, writer] = clients;
+  reader.send('blpop', 'k', 0);
+  writer.send('set', 'k', 'v');
+  expect(reader.connection.take()).toBe('');
+  expect(writer.send('blpop', 'k', 0)).toMatch(/^-WRONGTYPE/);
+  writer.send('rpush', '{k}2', 'a');
+  writer.send('rename', '{k}2', 'k');
+  expect(reader.connection.take()).toBe(popped('k', 'a'));
+});
+
+test('in EXEC nobody waits', () => {
+  const { clients } = setUp(1);
+  const [client] = clients;
+  client.send('multi');
+  client.send('blpop', 'k', 0);
+  expect(client.send('exec')).toBe('*1\r\n*-1\r\n');
+  client.send('multi');
+  client.send('rpush', 'k', 'a');
+  client.send('blpop', 'k', 0);
+  expect(client.send('exec')).toBe(`*2\r\n:1\r\n${popped('k', 'a')}`);
+});
+
+test('W2: when the time is over the reply waits for who emptied the key', () => {
+  const { host, clients } = setUp(2);
+  const [reader, writer] = clients;
+  writer.send('rpush', 'k', 'a');
+  host.durable = true;
+  writer.send('lpop', 'k');
+  const batch = host.keyspace.openBatch;
+  reader.send('blpop', 'k', 0.01);
+  host.nowMs += 10;
+  host.wake(0);
+  expect(reader.session.withheldIndex).toBe(batch);
+  host.commit();
+  expect(reader.connection.take()).toBe('*-1\r\n');
+});
+
+test('a connection that ends while it waits leaves no trace', () => {
+  const { host, clients } = setUp(3);
+  const [gone, killed, writer] = clients;
+  gone.send('blpop', 'k', 0);
+  killed.send('blpop', 'k', '{k}2', 0);
+  gone.session.closed();
+  killed.session.kill();
+  expect(host.blocked.size).toBe(0);
+  expect(writer.send('rpush', 'k', 'a')).toBe(':1\r\n');
+  expect(writer.send('llen', 'k')).toBe(':1\r\n');
+});
+
+test('who may read the key no more is told so instead, after the commit of what woke him', () => {
+  const host = new TestHost([CLOSED_DEFAULT, APP_USER, { ...APP_USER, name: 'writer' }]);
+  const [reader, writer] = [host.connect(), host.connect()];
+  reader.send('auth', 'app', 'secret');
+  writer.send('auth', 'writer', 'secret');
+  reader.send('blpop', 'app:k', 0);
+  host.setUsers([
+    CLOSED_DEFAULT,
+    { ...APP_USER, accessString: '~other +@all' },
+    { ...APP_USER, name: 'writer' },
+  ]);
+  host.durable = true;
+  writer.send('rpush', 'app:k', 'a');
+  expect(reader.connection.take()).toBe('');
+  host.commit();
+  expect(reader.connection.take()).toBe('-NOPERM No permissions to access a key\r\n');
+  writer.connection.take();
+  writer.send('llen', 'app:k');
+  host.commit();
+  expect(writer.connection.take()).toBe(':1\r\n');
+  const id = host.node.commands.byName('blpop')?.id ?? -1;
+  expect([host.statistics.calls[id], host.statistics.rejected[id]]).toEqual([0, 1]);
+});
+
+test('those that cannot be asked now are when they may', () => {
+  const { host, clients } = setUp(2);
+  const [reader, writer] = clients;
+  reader.send('blpop', 'k', 0);
+  host.servesWaiting = false;
+  writer.send('rpush', 'k', 'a');
+  expect(reader.connection.take()).toBe('');
+  host.servesWaiting = true;
+  host.serveWaiting();
+  expect(reader.connection.take()).toBe(popped('k', 'a'));
+});
+
+test('CLIENT UNBLOCK ends what others wait for, when the EXEC that it stands in has replied', () => {
+  const { clients } = setUp(3);
+  const [first, second, writer] = clients;
+  first.send('blpop', 'k', 0);
+  second.send('blmove', 'k', 'k', 'left', 'left', 0);
+  const [one, two] = [first.session.id, second.session.id];
+  writer.send('multi');
+  writer.send('client', 'unblock', one);
+  writer.send('client', 'unblock', one, 'error');
+  writer.send('client', 'unblock', two, 'error');
+  writer.send('rpush', 'k', 'a');
+  expect(writer.send('exec')).toBe('*4\r\n:1\r\n:0\r\n:1\r\n:1\r\n');
+  expect(taken([first, second])).toEqual([
+    '*-1\r\n',
+    '-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n',
+  ]);
+  expect(writer.send('llen', 'k')).toBe(':1\r\n');
+});

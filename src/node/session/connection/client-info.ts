@@ -1,0 +1,93 @@
+/** One line of CLIENT LIST (Redis 7.2: catClientInfoString). */
+import type { ClientFilter } from '#node/commands/node-port.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { SessionHost } from '#node/session/host.ts';
+import type { Session } from '#node/session/session.ts';
+
+/** What a connection takes that has neither sent nor waits for anything: its session and its socket. */
+const IDLE_BYTES = 4096;
+
+function flagsOf(session: Session, keyspace: Keyspace): string {
+  const { tracking, transaction } = session;
+  let flags = '';
+  if (session.monitoring) flags += 'O';
+  if (!session.subscribed.empty) flags += 'P';
+  if (transaction.open) flags += 'x';
+  if (session.blocked) flags += 'b';
+  if (tracking !== null) flags += 't';
+  if (tracking?.redirectBroken === true) flags += 'R';
+  if (tracking !== null && tracking.mode.prefixes !== null) flags += 'B';
+  if (transaction.isOutdated(keyspace)) flags += 'd';
+  if (session.closing) flags += 'c';
+  if (session.readOnly) flags += 'r';
+  if (session.noEvict) flags += 'e';
+  if (session.noTouch) flags += 'T';
+  return flags === '' ? 'N' : flags;
+}
+
+/** Is the connection of this kind, as CLIENT LIST and KILL name them? */
+export function isOfType(
+  { subscribed }: Session,
+  type: NonNullable<ClientFilter['type']>,
+): boolean {
+  return type === (subscribed.empty ? 'normal' : 'pubsub');
+}
+
+/** What the connection takes, in bytes. */
+export function memoryOfSession(session: Session): number {
+  const { connection, input, output, pushes, transaction } = session;
+  const { bufferedBytes, freeBytes, argumentBytes } = input.decoder;
+  const received = bufferedBytes + freeBytes + argumentBytes;
+  const replies = Math.max(output.capacity, output.bytes) + connection.bufferedBytes;
+  return IDLE_BYTES + received + transaction.bytes + replies + (pushes?.bytes ?? 0);
+}
+
+/**
+ * Replies that wait here for a commit or the lease are what Redis has in a client's reply buffer (`rbs`, `obl`), those
+ * that the kernel has not taken yet, and pushes, what it has in the list behind it (`oll`, `omem`).
+ * @param argumentBytes of the request that runs or has not arrived whole.
+ */
+export function describeSession(
+  session: Session,
+  { clock, keyspace }: SessionHost,
+  argumentBytes: number,
+): string {
+  const { transaction, connection, input, output, subscribed } = session;
+  const { decoder } = input;
+  const nowMs = clock.monotonicMs();
+  const seconds = (sinceMs: number): number => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
+  const { bufferedBytes: received, freeBytes } = decoder;
+  const unsent = connection.bufferedBytes + (session.pushes?.bytes ?? 0);
+  return [
+    `id=${session.id}`,
+    `addr=${session.remoteAddress}`,
+    `laddr=${session.localAddress}`,
+    `fd=${connection.fd ?? -1}`,
+    `name=${session.clientName}`,
+    `age=${seconds(session.createdMs)}`,
+    `idle=${seconds(session.lastInputMs)}`,
+    `flags=${flagsOf(session, keyspace)}`,
+    `db=${session.database}`,
+    `sub=${subscribed.names('channel').size}`,
+    `psub=${subscribed.names('pattern').size}`,
+    `ssub=${subscribed.names('shard-channel').size}`,
+    `multi=${transaction.open ? transaction.entries.length : -1}`,
+    `qbuf=${received}`,
+    `qbuf-free=${freeBytes}`,
+    `argv-mem=${argumentBytes}`,
+    `multi-mem=${transaction.bytes}`,
+    `rbs=${output.capacity}`,
+    `rbp=${output.capacity}`,
+    `obl=${output.bytes}`,
+    `oll=${unsent > 0 ? 1 : 0}`,
+    `omem=${unsent}`,
+    `tot-mem=${memoryOfSession(session)}`,
+    `events=${input.paused ? '' : 'r'}${unsent > 0 ? 'w' : ''}`,
+    `cmd=${session.lastCommand}`,
+    `user=${session.user.name}`,
+    `redir=${session.tracking?.mode.redirect ?? -1}`,
+    `resp=${session.protocol}`,
+    `lib-name=${session.libraryName}`,
+    `lib-ver=${session.libraryVersion}`,
+  ].join(' ');
+}

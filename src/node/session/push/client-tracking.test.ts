@@ -1,0 +1,114 @@
+import { expect, test } from 'vitest';
+import { type TestClient, TestHost } from '#node/session/testing/host.ts';
+
+/** A host whose commits are made by hand, and a client that caches. */
+function start(): { host: TestHost; reader: TestClient; writer: TestClient } {
+  const host = new TestHost();
+  host.durable = true;
+  const [reader, writer] = [host.connect(), host.connect()];
+  reader.send('HELLO', 3);
+  expect(reader.send('CLIENT', 'TRACKING', 'ON')).toBe('+OK\r\n');
+  return { host, reader, writer };
+}
+
+const outdated = (key: string): string =>
+  `>2\r\n$10\r\ninvalidate\r\n*1\r\n$${key.length}\r\n${key}\r\n`;
+const EVERYTHING = '>2\r\n$10\r\ninvalidate\r\n_\r\n';
+
+test('W10: that a key has changed is told when the change is committed', () => {
+  const { host, reader, writer } = start();
+  reader.send('GET', 'k');
+  host.commit();
+  expect(reader.connection.take()).toBe('_\r\n');
+  writer.send('SET', 'k', 'v');
+  expect(reader.connection.take()).toBe('');
+  host.commit();
+  expect(reader.connection.take()).toBe(outdated('k'));
+});
+
+test('an old value never comes after the news that it is outdated', () => {
+  const { host, reader, writer } = start();
+  writer.send('SET', 'k', 'old');
+  // the reply to the read waits for both writes
+  reader.send('SET', 'other', 'x');
+  reader.send('GET', 'k');
+  writer.send('SET', 'k', 'new');
+  host.commit();
+  expect(reader.connection.take()).toBe(`+OK\r\n$3\r\nold\r\n${outdated('k')}`);
+});
+
+test('a key that a replica is told to change, expires or is flushed is told as well', () => {
+  const { host, reader, writer } = start();
+  host.durable = false;
+  const { keyspace } = host;
+  writer.send('SET', 'k', 'v', 'PX', '10');
+  reader.send('GET', 'k');
+  reader.connection.take();
+  keyspace.nowMs += 100;
+  keyspace.expireSlice(10);
+  host.commit();
+  expect(reader.connection.take()).toBe(outdated('k'));
+  reader.send('GET', 'k');
+  writer.send('SET', 'elsewhere', 'v');
+  writer.send('FLUSHALL');
+  expect(reader.connection.take()).toBe(EVERYTHING);
+});
+
+test('beyond tracking-table-max-keys some key is told as if it had changed, after its value', () => {
+  const { host, reader } = start();
+  host.durable = false;
+  host.caches.keys.limit = 2;
+  expect(reader.send('MGET', '{t}a', '{t}b')).toBe('*2\r\n_\r\n_\r\n');
+  expect(reader.send('GET', '{t}c')).toBe(`_\r\n${outdated('{t}a')}`);
+  expect(reader.send('MGET', '{t}d', '{t}e', '{t}f')).toMatch(/^\*3\r\n_\r\n_\r\n_\r\n(>2.*){3}$/s);
+  expect(host.caches.keys.size).toBe(2);
+  host.caches.keys.limit = 1;
+  host.caches.keepWithinLimit();
+  host.commit();
+  expect(reader.connection.take()).toMatch(/^>2.*\{t\}[a-f]\r\n$/s);
+  expect(host.caches.keys.size).toBe(1);
+});
+
+test('W6: caches forget everything at once, whatever waits; what is read later is remembered', () => {
+  const { host, reader, writer } = start();
+  reader.send('GET', 'k');
+  host.commit();
+  reader.connection.take();
+  writer.send('SET', 'k', 'v');
+  host.pushes.discard();
+  host.caches.forgetAll(0);
+  expect(reader.connection.take()).toBe(EVERYTHING);
+  host.commit();
+  reader.send('GET', 'k');
+  host.commit();
+  expect(reader.connection.take()).toBe('$1\r\nv\r\n');
+  writer.send('SET', 'k', 'w');
+  host.commit();
+  expect(reader.connection.take()).toBe(outdated('k'));
+});
+
+test('W6: keys that were changed before a step-down are not told to those who follow prefixes', () => {
+  const { host, reader, writer } = start();
+  reader.send('CLIENT', 'TRACKING', 'OFF');
+  reader.send('CLIENT', 'TRACKING', 'ON', 'BCAST');
+  writer.send('SET', 'told', 'v');
+  host.keyspace.setString(new Uint8Array(1), 0, 1, new Uint8Array(1), 0, 1, 0);
+  host.pushes.discard();
+  host.caches.forgetAll(0);
+  expect(reader.connection.take()).toBe(EVERYTHING);
+  host.commit();
+  expect(reader.connection.take()).toBe('');
+});
+
+test('who cannot be told to forget is closed, with the one who was to be told in his place', () => {
+  const { host, reader, writer } = start();
+  const told = host.connect();
+  told.send('HELLO', 3);
+  reader.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', told.session.id);
+  told.session.closed();
+  writer.send('SET', 'k', 'v');
+  host.caches.forgetAll(0);
+  expect(reader.session.ended).toBe(true);
+  expect(writer.session.ended).toBe(false);
+  expect(host.caches.size).toBe(0);
+});

@@ -1,0 +1,43 @@
+/**
+ * Publishes what happens to keys (`notify-keyspace-events`): to subscribers of this member alone, as in a Redis
+ * Cluster, and no sooner than it is committed (W10).
+ */
+import { fromLatin1 } from '#base/bytes.ts';
+import { DATABASE_COUNT, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
+import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { SessionHost } from '#node/session/host.ts';
+import { WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
+
+/** By database. */
+const BY_KEY = channels('keyspace');
+const BY_EVENT = channels('keyevent');
+
+export function publishKeyEvents(host: SessionHost): void {
+  const { keyspace, publisher, runner } = host;
+  const { events } = keyspace;
+  const { subscriptions } = publisher;
+  events.taker = (event: KeyEvent, bytes: Uint8Array, start: number, end: number) => {
+    if (subscriptions.count('channel') + subscriptions.count('pattern') === 0) return;
+    // what the command has changed and read up to now, the event's reason among it; a script may yet be taken back
+    const reason = host.waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE;
+    const awaited = runner.scripts.running ? undefined : reason;
+    const key = bytes.slice(ownNameStart(bytes, start, end), end);
+    const name = fromLatin1(event);
+    const database = keyspace.places.databaseIn(placeOf(bytes, start, end));
+    if (events.byKey) publisher.deliver(joined(BY_KEY[database], key), name, false, awaited);
+    if (events.byEvent) publisher.deliver(joined(BY_EVENT[database], name), key, false, awaited);
+  };
+}
+
+function channels(of: string): Uint8Array[] {
+  return Array.from({ length: DATABASE_COUNT }, (_, database) =>
+    fromLatin1(`__${of}@${database}__:`),
+  );
+}
+
+function joined(one: Uint8Array, other: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(one.length + other.length);
+  bytes.set(one);
+  bytes.set(other, one.length);
+  return bytes;
+}

@@ -1,0 +1,87 @@
+/**
+ * Gives messages to the subscribers of this member, and to the members that have further ones. A message is encoded
+ * once for each protocol, however many get it.
+ */
+import { latin1 } from '#base/bytes.ts';
+import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
+import { Subscriptions, type Topic } from '#node/pubsub/subscriptions.ts';
+import type { ClientState } from '#node/session/connection/client-state.ts';
+import type { Push, Pushes } from './pushes.ts';
+
+/** Tells other members of a message: all, or those of this shard. The push waits as the ones to subscribers here. */
+export type Relay = (channel: Uint8Array, payload: Uint8Array, ofShard: boolean) => void;
+
+export class Publisher {
+  readonly subscriptions = new Subscriptions<ClientState>();
+  readonly #pushes: Pushes;
+  readonly #relay: Relay;
+  readonly #mostBytes: number;
+
+  /** @param mostBytes that all subscriptions may take */
+  constructor(pushes: Pushes, relay: Relay, mostBytes: number) {
+    this.#pushes = pushes;
+    this.#relay = relay;
+    this.#mostBytes = mostBytes;
+  }
+
+  hasRoom(count: number, nameBytes: number): boolean {
+    return this.subscriptions.bytes + Subscriptions.bytesOf(count, nameBytes) <= this.#mostBytes;
+  }
+
+  /**
+   * PUBLISH and SPUBLISH, by the command that runs: the message waits for all that its unit reads and changes, and for
+   * the earlier writes of its connection. Returns how many subscriptions of this member it goes to.
+   */
+  publish(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): number {
+    this.#relay(channel, payload, ofShard);
+    return this.deliver(channel, payload, ofShard);
+  }
+
+  /**
+   * To the subscribers of this member alone.
+   * @param awaited the batch that the message waits for (see {@link Push}); left out: as {@link publish}
+   */
+  deliver(channel: Uint8Array, payload: Uint8Array, ofShard: boolean, awaited?: number): number {
+    const { subscriptions } = this;
+    const topic = subscriptions.topic(ofShard ? 'shard-channel' : 'channel', latin1(channel));
+    let receivers = 0;
+    if (topic !== undefined) {
+      const encode = (protocol: 2 | 3): Uint8Array =>
+        messageOf(protocol, ofShard, channel, payload);
+      receivers += this.#give(topic, encode, awaited);
+    }
+    if (ofShard) return receivers;
+    for (const pattern of subscriptions.matching(channel)) {
+      const encode = (protocol: 2 | 3): Uint8Array =>
+        patternMessageOf(protocol, pattern.name, channel, payload);
+      receivers += this.#give(pattern, encode, awaited);
+    }
+    return receivers;
+  }
+
+  /** The slots of these shard channels are another shard's now: their subscribers are told, and are none any more. */
+  slotsLeft(isGone: (channel: Uint8Array) => boolean): void {
+    const { subscriptions } = this;
+    for (const { name, subscribers } of subscriptions.topics('shard-channel')) {
+      if (isGone(name)) for (const subscriber of subscribers) subscriber.dropShardChannel(name);
+    }
+  }
+
+  #give(
+    { subscribers }: Topic<ClientState>,
+    encode: (protocol: 2 | 3) => Uint8Array,
+    awaited: number | undefined,
+  ): number {
+    let inResp2: Push | null = null;
+    let inResp3: Push | null = null;
+    for (const subscriber of subscribers) {
+      if (!subscriber.acceptsPush()) continue;
+      if (subscriber.protocol === 2) {
+        subscriber.push((inResp2 ??= this.#pushes.make(encode(2), awaited)));
+      } else {
+        subscriber.push((inResp3 ??= this.#pushes.make(encode(3), awaited)));
+      }
+    }
+    return subscribers.size;
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * The functions of this member: what an interpreter of their own, apart from that of scripts, has compiled from the
+ * libraries in the keyspace; again when these have changed by whatever way: a load, the effects of a primary, a
+ * snapshot, an undo.
+ *
+ * Invariants:
+ * - a function that is found is one of a library that the keyspace holds;
+ * - what functions remember between calls was never taken back: when the keyspace goes back they begin anew.
+ */
+import { latin1 } from '#base/bytes.ts';
+import type {
+  FunctionsPort,
+  LoadedLibrary,
+  LoadPolicy,
+} from '#node/commands/scripting/functions-port.ts';
+import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
+import { codeOf, readLibraryName } from '#node/commands/scripting/library-text.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
+import {
+  bytesOf,
+  type Library,
+  type LibraryMap,
+  MOST_LIBRARY_BYTES,
+  NO_LIBRARIES,
+} from '#node/keyspace/libraries.ts';
+import type { LuaEngine } from '#node/lua/engine.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import type { SessionHost } from '#node/session/host.ts';
+import type { Runner } from '#node/session/runner.ts';
+import type { ScriptCall, ScriptMemory } from './script-runner.ts';
+
+/** A library that is new may run for so long while it is loaded, as in Redis. */
+const LOADING_MS = 500;
+/** A member loads all libraries in one step, for example after a failover, so their total time is limited too. */
+const ALL_LOADING_MS = 1500;
+
+/** A library as the interpreter has it, and what its functions remember. */
+interface Loaded extends LoadedLibrary, ScriptMemory {
+  readonly loadingMs: number;
+}
+
+export class FunctionTable implements FunctionsPort {
+  readonly #host: SessionHost;
+  readonly #runner: Runner;
+  #engine: LuaEngine | null = null;
+  /** What `#loaded` and `#functions` are of. */
+  #libraries: LibraryMap = NO_LIBRARIES;
+  #rewinds = 0;
+  #loaded = new Map<string, Loaded>();
+  /** By their names in lower case. */
+  #functions = new Map<string, ScriptCall>();
+
+  constructor(host: SessionHost, runner: Runner) {
+    this.#host = host;
+    this.#runner = runner;
+  }
+
+  all(): readonly LoadedLibrary[] {
+    this.#update();
+    const { keyspace, lua } = this.#host;
+    if (lua.program !== null) return [...this.#loaded.values()];
+    return [...keyspace.libraries.read().values()].map((library) => ({ library, functions: [] }));
+  }
+
+  get count(): number {
+    this.#update();
+    return this.#functions.size;
+  }
+
+  /** Memory of the interpreter. */
+  get bytes(): number {
+    return this.#engine?.bytes.length ?? 0;
+  }
+
+  has(name: string): boolean {
+    this.#update();
+    return this.#functions.has(name.toLowerCase()) || this.#host.lua.program === null;
+  }
+
+  run(
+    { reply }: CommandContext,
+    name: string,
+    firstKey: number,
+    keys: number,
+    readOnly: boolean,
+  ): void {
+    const found = this.#functions.get(name.toLowerCase());
+    if (found === undefined) {
+      reply.error(this.#host.lua.program === null ? ERRORS.noLua : ERRORS.noSuchFunction);
+      return;
+    }
+    this.#runner.scripts.run(found, firstKey, keys, readOnly);
+  }
+
+  get running(): RunningScript | null {
+    return this.#runner.scripts.current;
+  }
+
+  kill(): KillOutcome {
+    return this.#runner.scripts.kill('function');
+  }
+
+  add(sources: readonly Uint8Array[], policy: LoadPolicy): readonly LoadedLibrary[] | string {
+    if (this.#host.lua.program === null) return ERRORS.noLua;
+    try {
+      return this.#add(sources, policy);
+    } catch {
+      // The stack overflowed, memory ran out, or C code was aborted because it ran for too long.
+      this.#drop();
+      return ERRORS.libraryTooComplex;
+    }
+  }
+
+  #add(sources: readonly Uint8Array[], policy: LoadPolicy): readonly LoadedLibrary[] | string {
+    this.#update();
+    const fresh = new Map<string, Loaded>();
+    const error = this.#compileNew(sources, policy, fresh) ?? this.#refusal(fresh, policy);
+    if (error !== null) {
+      for (const loaded of fresh.values()) this.#release(loaded);
+      return error;
+    }
+    const { libraries } = this.#host.keyspace;
+    for (const name of libraries.all.keys()) {
+      if (policy === 'flush' && !fresh.has(name)) libraries.delete(name);
+    }
+    for (const [name, loaded] of fresh) {
+      libraries.put(loaded.library);
+      const before = this.#loaded.get(name);
+      if (before !== undefined) this.#release(before);
+      this.#loaded.set(name, loaded);
+    }
+    this.#update();
+    return [...fresh.values()];
+  }
+
+  /** Compiles them into `fresh`; null, or what is wrong. */
+  #compileNew(
+    sources: readonly Uint8Array[],
+    policy: LoadPolicy,
+    fresh: Map<string, Loaded>,
+  ): string | null {
+    const names = new Set<string>();
+    for (const source of sources) {
+      const read = readLibraryName(source);
+      if ('error' in read) return read.error;
+      const { name } = read;
+      const isThere = fresh.has(name) || (policy === 'load' && this.#loaded.has(name));
+      if (isThere) return ERRORS.libraryExists(name);
+      const loaded = this.#compile({ name, source }, LOADING_MS);
+      if (typeof loaded === 'string') return loaded;
+      fresh.set(name, loaded);
+      if (loaded.functions.length === 0) return ERRORS.noFunctionsRegistered;
+      const double = nameIn(loaded, names);
+      if (double !== undefined) return ERRORS.functionExists(double);
+      for (const { name: called } of loaded.functions) names.add(called.toLowerCase());
+    }
+    return null;
+  }
+
+  /** Why compiled libraries cannot stand beside those that stay; null when they can. */
+  #refusal(fresh: ReadonlyMap<string, Loaded>, policy: LoadPolicy): string | null {
+    const names = new Set<string>();
+    let bytes = 0;
+    let totalMs = 0;
+    for (const [name, { library, functions, loadingMs }] of this.#loaded) {
+      if (policy === 'append' && fresh.has(name)) return ERRORS.restoredLibraryExists(name);
+      if (policy === 'flush' || fresh.has(name)) continue;
+      for (const { name: called } of functions) names.add(called.toLowerCase());
+      bytes += bytesOf(library);
+      totalMs += loadingMs;
+    }
+    for (const loaded of fresh.values()) {
+      const double = nameIn(loaded, names);
+      if (double !== undefined) return ERRORS.functionExists(double);
+      bytes += bytesOf(loaded.library);
+      totalMs += loaded.loadingMs;
+    }
+    if (totalMs > ALL_LOADING_MS) return ERRORS.librariesTooSlow(ALL_LOADING_MS);
+    return bytes > MOST_LIBRARY_BYTES ? ERRORS.librariesTooLarge(MOST_LIBRARY_BYTES) : null;
+  }
+
+  /** Makes the interpreter have what the keyspace holds. */
+  #update(): void {
+    const { keyspace, lua } = this.#host;
+    const { rewinds } = keyspace;
+    // a function that is paused needs its interpreter as it is
+    if (this.#runner.scripts.paused || lua.program === null) return;
+    if (rewinds !== this.#rewinds) {
+      this.#drop();
+      this.#rewinds = rewinds;
+    }
+    const all = keyspace.libraries.read();
+    if (all === this.#libraries) return;
+    if (all.size === 0) this.#drop();
+    try {
+      if (!this.#loadMissing(all)) {
+        // memory that others have taken may be what a library lacked
+        this.#drop();
+        this.#loadMissing(all);
+      }
+    } catch {
+      // the interpreter broke: the next call tries again
+      this.#drop();
+      return;
+    }
+    this.#libraries = all;
+    this.#functions = new Map();
+    const discardEngine = this.#drop;
+    for (const memory of this.#loaded.values()) {
+      for (const { name, handle, flags } of memory.functions) {
+        const engine = this.#engineOfNow();
+        const called = { name, memory };
+        this.#functions.set(name.toLowerCase(), { engine, handle, flags, discardEngine, called });
+      }
+    }
+  }
+
+  /** Lets go of what `all` has no more, and compiles what is new in it; false when something does not compile here. */
+  #loadMissing(all: LibraryMap): boolean {
+    for (const [name, loaded] of this.#loaded) {
+      if (all.get(name) === loaded.library) continue;
+      this.#release(loaded);
+      this.#loaded.delete(name);
+    }
+    let isWhole = true;
+    for (const library of all.values()) {
+      if (this.#loaded.has(library.name)) continue;
+      // it took little time where it was new
+      const loaded = this.#compile(library, Number.POSITIVE_INFINITY);
+      if (typeof loaded === 'string') isWhole = false;
+      const without = { library, functions: [], seenBatch: 0, loadingMs: 0 };
+      this.#loaded.set(library.name, typeof loaded === 'string' ? without : loaded);
+    }
+    return isWhole;
+  }
+
+  /** An error line when it does not compile. */
+  #compile(library: Library, mostMs: number): Loaded | string {
+    const engine = this.#engineOfNow();
+    this.#runner.scripts.limitLoading(mostMs);
+    const { clock } = this.#host;
+    const startMs = clock.monotonicMs();
+    if (engine.load(codeOf(library.source))) {
+      const loadingMs = clock.monotonicMs() - startMs;
+      return { library, functions: engine.registered, seenBatch: 0, loadingMs };
+    }
+    // without the `-` and the line end
+    return latin1(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);
+  }
+
+  #release({ functions }: Loaded): void {
+    for (const { handle } of functions) this.#engine?.forget(handle);
+  }
+
+  #engineOfNow(): LuaEngine {
+    return (this.#engine ??= this.#runner.scripts.newEngine());
+  }
+
+  /** Nothing that functions remember is kept. */
+  readonly #drop = (): void => {
+    this.#engine = null;
+    this.#libraries = NO_LIBRARIES;
+    this.#loaded = new Map();
+    this.#functions = new Map();
+  };
+}
+
+/** The name of a function that is among `names`, or has the same name as another of its library, whatever the case. */
+function nameIn({ functions }: Loaded, names: ReadonlySet<string>): string | undefined {
+  const own = functions.map(({ name }) => name.toLowerCase());
+  return functions.find((_, at) => names.has(own[at]) || own.indexOf(own[at]) < at)?.name;
+}

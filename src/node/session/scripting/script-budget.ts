@@ -1,0 +1,116 @@
+/**
+ * The time and memory that scripts may use before the member ends them.
+ *
+ * Time: the heartbeat thread covers for the command thread for `max-stall-ms` after a tick. Most scripts are paused
+ * after a short slice, so ticks continue. A script that cannot be paused is ended after `scriptStallMs`, and once
+ * scripts have held the thread for long, no further command starts before the next tick.
+ *
+ * Memory: nothing that a script writes or publishes is released before the script ends, even if it only overwrites or
+ * deletes. `writeBytes` and `overshootBytes` bound that, whatever the script's flags are.
+ */
+import type { CommandEntry } from '#node/commands/command-index.ts';
+import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import type { SessionHost } from '#node/session/host.ts';
+
+/** A script runs this long before it is paused. */
+const SLICE_MS = 25;
+/** When scripts have used this share of `scriptStallMs` since the last tick, other commands wait for the next tick. */
+const YIELD_SHARE = 1 / 20;
+/** Memory that a write holds outside the batch until its commit, mostly for the hazard of its key. */
+const COMMAND_BYTES = 64;
+/** The same for FLUSHALL and FLUSHDB, which replace the index. */
+const FLUSH_BYTES = 512 * 1024;
+
+export class ScriptBudget {
+  /** Scripts have held the thread for so long that no other may start before the next tick. */
+  awaitsTick = false;
+  /** A script was ended for its time since the last tick. */
+  timeIsUp = false;
+  /** Monotonic time of the script's first check; 0 before it. Most scripts end without reading the clock. */
+  startedMs = 0;
+  readonly #host: SessionHost;
+  /** Monotonic time of the first check of any script since the last tick; 0 before it. */
+  #heldSinceMs = 0;
+  #sliceEndsMs = 0;
+  /** Monotonic time of the first request to pause in this slice; 0 before it. */
+  #pauseAskedMs = 0;
+  #heldBytesAtStart = 0;
+  #effectBytesAtStart = 0;
+  /** Memory of the script's pushes and hazards. */
+  #extraBytes = 0;
+
+  constructor(host: SessionHost) {
+    this.#host = host;
+  }
+
+  ticked(): void {
+    this.awaitsTick = false;
+    this.timeIsUp = false;
+    this.#heldSinceMs = 0;
+  }
+
+  /** A script starts. */
+  start(): void {
+    this.startedMs = 0;
+    this.#pauseAskedMs = 0;
+    this.#heldBytesAtStart = this.#host.keyspace.heldBytes;
+    this.#effectBytesAtStart = this.#host.keyspace.effects.length;
+    this.#extraBytes = 0;
+  }
+
+  get hasWritten(): boolean {
+    return this.#host.keyspace.effects.length > this.#effectBytesAtStart;
+  }
+
+  /** A paused script continues. */
+  resume(): void {
+    this.#sliceEndsMs = this.#host.clock.monotonicMs() + SLICE_MS;
+    this.#pauseAskedMs = 0;
+  }
+
+  /** Returns false once scripts, compilations and library loads together have held the thread for too long. */
+  allowsMore(nowMs: number): boolean {
+    const { scriptStallMs } = this.#host.limits;
+    if (this.#heldSinceMs === 0) this.#heldSinceMs = nowMs;
+    const heldMs = nowMs - this.#heldSinceMs;
+    if (heldMs >= scriptStallMs * YIELD_SHARE) this.awaitsTick = true;
+    return heldMs < scriptStallMs;
+  }
+
+  /** Returns 'kill' if the running script has held the thread for too long. */
+  checkTime(nowMs: number, mayPause: boolean): 'go-on' | 'kill' | 'pause' {
+    const allowsMore = this.allowsMore(nowMs);
+    if (this.startedMs === 0) {
+      this.startedMs = nowMs;
+      this.#sliceEndsMs = nowMs + SLICE_MS;
+    }
+    if (mayPause) {
+      if (nowMs < this.#sliceEndsMs) return 'go-on';
+      // Counting from the request means that one slow command does not end a script that then pauses.
+      if (this.#pauseAskedMs === 0) this.#pauseAskedMs = nowMs;
+      if (nowMs - this.#pauseAskedMs < this.#host.limits.scriptStallMs) return 'pause';
+    } else if (allowsMore) {
+      return 'go-on';
+    }
+    this.timeIsUp = true;
+    return 'kill';
+  }
+
+  /** Call after each command that wrote or pushed. Returns false if the script now holds too much memory. */
+  checkMemory(entry: CommandEntry, pushedBytes: number): boolean {
+    const { keyspace, limits, node } = this.#host;
+    const isFlush = entry.isWrite && !entry.hasKeys;
+    // A message is copied several times on its way into a push.
+    this.#extraBytes += 4 * pushedBytes + (isFlush ? FLUSH_BYTES : COMMAND_BYTES);
+    // The buffers of the batch grow by doubling.
+    if (2 * keyspace.openBatchBytes + this.#extraBytes > limits.writeBytes) return false;
+    const { heldBytes } = keyspace;
+    const atStart = this.#heldBytesAtStart;
+    const { maxmemoryBytes } = node.settings;
+    if (maxmemoryBytes === 0 || heldBytes <= atStart || heldBytes <= maxmemoryBytes) return true;
+    // `mostHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
+    const baseBytes = Math.min(Math.max(atStart, maxmemoryBytes), mostHeldBytes(maxmemoryBytes));
+    // The other half is for the interpreter.
+    return heldBytes <= baseBytes + limits.overshootBytes / 2;
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * The scripts that this member knows, by SHA-1, and the interpreter that has them compiled. That is made when the
+ * first script comes, and anew when it broke or holds much memory for nothing; the scripts are compiled again as they
+ * are called.
+ */
+import type { CommandContext } from '#node/commands/spec.ts';
+import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
+import type { LuaEngine } from '#node/lua/engine.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { SessionHost } from '#node/session/host.ts';
+import { RecentScripts } from './recent-scripts.ts';
+import type { Runner } from '#node/session/runner.ts';
+import type { ScriptCall } from './script-runner.ts';
+import { type Declared, declaredBy } from './shebang.ts';
+
+/** Of the scripts that only EVAL brought so many are kept, as in Redis 7.4, and of all so many. */
+const MOST_PASSING = 500;
+const MOST_SCRIPTS = 10_000;
+
+interface Script extends Declared {
+  readonly sha1: string;
+  readonly source: Uint8Array;
+  /** SCRIPT LOAD asked for it. */
+  asked: boolean;
+  /** In the present interpreter; null when it has yet to be compiled there. */
+  call: ScriptCall | null;
+  /** Rises with each use. */
+  usedAt: number;
+}
+
+export class ScriptCache implements ScriptsPort {
+  /** Total size of the scripts' texts. It has the same limit as the interpreter's memory. */
+  textBytes = 0;
+  readonly #host: SessionHost;
+  readonly #runner: Runner;
+  readonly #scripts = new Map<string, Script>();
+  /** What EVAL and EVALSHA have run lately. */
+  readonly #texts = new RecentScripts<Script>();
+  readonly #names = new RecentScripts<Script>();
+  #engine: LuaEngine | null = null;
+  #uses = 0;
+  #passing = 0;
+
+  constructor(host: SessionHost, runner: Runner) {
+    this.#host = host;
+    this.#runner = runner;
+  }
+
+  /** Scripts that are kept. */
+  get count(): number {
+    return this.#scripts.size;
+  }
+
+  /** Memory of the interpreter. */
+  get interpreterBytes(): number {
+    return this.#engine?.bytes.length ?? 0;
+  }
+
+  has(sha1: string): boolean {
+    return this.#scripts.has(sha1.toLowerCase());
+  }
+
+  load(source: Uint8Array, reply: ReplyWriter): string | null {
+    return this.#keep(source, true, reply)?.sha1 ?? null;
+  }
+
+  runText(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
+    const { args, reply } = context;
+    let script = this.#texts.find(args.bytes, args.start(1), args.end(1));
+    script ??= this.#keep(args.view(1), false, reply);
+    if (script !== null) this.#run(context, script, firstKey, keys, readOnly);
+  }
+
+  runKnown(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void {
+    const { args, reply } = context;
+    let script = this.#names.find(args.bytes, args.start(1), args.end(1));
+    if (script === null) {
+      script = this.#scripts.get(args.latin1(1).toLowerCase()) ?? null;
+      if (script === null) {
+        reply.error(ERRORS.noScript);
+        return;
+      }
+      this.#names.remember(args.slice(1), script);
+    }
+    this.#run(context, script, firstKey, keys, readOnly);
+  }
+
+  /** The script with this text, compiled if it is new; null, with the error as the reply, when it is none. */
+  #keep(source: Uint8Array, asked: boolean, reply: ReplyWriter): Script | null {
+    const { lua } = this.#host;
+    if (lua.program === null) {
+      reply.error(ERRORS.noLua);
+      return null;
+    }
+    if (source.length > this.#runner.scripts.limitBytes) {
+      reply.error(ERRORS.scriptTooComplex);
+      return null;
+    }
+    const sha1 = lua.sha1(source);
+    const known = this.#scripts.get(sha1);
+    if (known !== undefined) {
+      if (asked && !known.asked) {
+        known.asked = true;
+        this.#passing--;
+      }
+      this.#texts.remember(known.source, known);
+      return known;
+    }
+    const declared = declaredBy(source);
+    if (typeof declared === 'string') {
+      reply.error(declared);
+      return null;
+    }
+    const kept = { sha1, source: source.slice(), asked, usedAt: ++this.#uses };
+    const script: Script = { ...declared, ...kept, call: null };
+    if (this.#compile(script, reply) === null) return null;
+    this.#scripts.set(sha1, script);
+    this.#texts.remember(script.source, script);
+    if (!asked) this.#passing++;
+    if (this.#passing > MOST_PASSING) this.#forgetOldest(true);
+    else if (this.#scripts.size > MOST_SCRIPTS) this.#forgetOldest(false);
+    this.textBytes += source.length;
+    while (this.textBytes > this.#runner.scripts.limitBytes) this.#forgetOldest(false);
+    return script;
+  }
+
+  #run(
+    { reply }: CommandContext,
+    script: Script,
+    firstKey: number,
+    keys: number,
+    readOnly: boolean,
+  ): void {
+    script.usedAt = ++this.#uses;
+    // maxmemory has changed since
+    if (this.#engine !== null && this.#engine.limitBytes !== this.#runner.scripts.limitBytes) {
+      this.#drop();
+    }
+    const call = script.call ?? this.#compile(script, reply);
+    if (call === null) return;
+    this.#runner.scripts.run(call, firstKey, keys, readOnly);
+  }
+
+  flush(): void {
+    this.#scripts.clear();
+    this.#texts.clear();
+    this.#names.clear();
+    this.#passing = 0;
+    this.textBytes = 0;
+    this.#drop();
+  }
+
+  kill(): KillOutcome {
+    return this.#runner.scripts.kill('script');
+  }
+
+  /** Null, with the error as the reply, when it is no Lua. */
+  #compile(script: Script, reply: ReplyWriter): ScriptCall | null {
+    // An interpreter with a paused script cannot compile. That script keeps it, and the cache starts a new one.
+    if (this.#engine?.paused === true) this.#drop();
+    const { scripts } = this.#runner;
+    const engine = (this.#engine ??= scripts.newEngine());
+    let handle: number;
+    try {
+      scripts.limitLoading(this.#host.limits.scriptStallMs);
+      handle = engine.compile(script.source.subarray(script.from), script.sha1);
+    } catch {
+      this.#drop();
+      reply.error(ERRORS.scriptTooComplex);
+      return null;
+    }
+    if (handle === 0) {
+      reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
+      return null;
+    }
+    script.call = { engine, handle, flags: script.flags, discardEngine: this.#drop, called: null };
+    return script.call;
+  }
+
+  readonly #drop = (): void => {
+    this.#engine = null;
+    for (const script of this.#scripts.values()) script.call = null;
+  };
+
+  /** @param passing only those that EVAL brought are meant */
+  #forgetOldest(passing: boolean): void {
+    let oldest: Script | null = null;
+    for (const script of this.#scripts.values()) {
+      if (passing && script.asked) continue;
+      if (oldest === null || script.usedAt < oldest.usedAt) oldest = script;
+    }
+    if (oldest === null) return;
+    this.#scripts.delete(oldest.sha1);
+    this.textBytes -= oldest.source.length;
+    this.#texts.forget(oldest);
+    this.#names.forget(oldest);
+    if (!oldest.asked) this.#passing--;
+    if (oldest.call !== null) this.#engine?.forget(oldest.call.handle);
+  }
+}

@@ -1,0 +1,518 @@
+/**
+ * Runs scripts and functions, as a part of the unit of the command that names them, and what they call: each call goes
+ * the way of a client's command, through the same checks and the same runner. An error after a write keeps the write,
+ * as in Redis.
+ *
+ * A long script is paused repeatedly, so that the member reads, answers heartbeats and accepts SCRIPT KILL. Its unit
+ * stays open meanwhile: nothing else may touch the keyspace while `paused`. Other commands first wait, and are refused
+ * after `busy-reply-threshold`. A script is not paused within EXEC, or where the interpreter cannot pause it (see
+ * `LuaHost.check`).
+ *
+ * A script that is killed, or ended for exceeding its {@link ScriptBudget}, is rolled back completely.
+ */
+import { compareBytes, text } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
+import type { CommandEntry } from '#node/commands/command-index.ts';
+import { checkRights, type DeniedAt } from '#node/commands/permissions.ts';
+import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
+import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#node/lua/engine.ts';
+import { Arguments } from '#node/resp/arguments.ts';
+import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import { ReplyWriter } from '#node/resp/reply.ts';
+import {
+  CROSS_SLOT,
+  errorCode,
+  growsLongKey,
+  keyBytesInEffects,
+  namesKeptKey,
+  NO_SLOT,
+  slotOf,
+} from '#node/session/checks.ts';
+import type { SessionHost, SessionLimits } from '#node/session/host.ts';
+import { whyDenied } from '#node/session/rejections.ts';
+import type { Runner } from '#node/session/runner.ts';
+import { ScriptBudget } from './script-budget.ts';
+import type { Session } from '#node/session/session.ts';
+
+/** An interpreter may hold an eighth of `maxmemory`, which it is not a part of, within these bounds; in bytes. */
+const LEAST_LIMIT_BYTES = 8 * 1024 * 1024;
+const MOST_LIMIT_BYTES = 64 * 1024 * 1024;
+
+const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
+const ALLOW_OOM = 1 << SCRIPT_FLAGS.indexOf('allow-oom');
+const NO_CLUSTER = 1 << SCRIPT_FLAGS.indexOf('no-cluster');
+const ALLOW_CROSS_SLOT = 1 << SCRIPT_FLAGS.indexOf('allow-cross-slot-keys');
+
+/** An interpreter whose memory grows beyond this during a run is replaced afterwards. */
+const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
+/** The time is checked after a command with a larger reply. */
+const LARGE_REPLY_BYTES = 64 * 1024;
+
+/** The errors of `writeRefusal`. */
+const OVER_BUDGET = /^-(?:OOM command not allowed: it needs|ERR write exceeds the limit)/;
+/** The error of a script that exceeded the interpreter's memory limit. */
+const INTERPRETER_FULL = /^ERR (?:user_\w+:\d+: )?not enough memory/;
+
+/** Clients retry after these errors, so a script that has already written is rolled back. */
+const TRANSIENT_REFUSALS: ReadonlySet<string> = new Set([
+  ERRORS.lossBound,
+  ERRORS.scriptMovingSlot,
+]);
+
+const MINUS = 0x2d;
+const NO_ERROR = new Uint8Array();
+
+const deniedAt: DeniedAt = { argument: 0 };
+
+/** What functions of a library may remember between calls: something of all batches up to this (rule W2). */
+export interface ScriptMemory {
+  seenBatch: number;
+}
+
+/** What can be run: one for all its runs, so that none makes garbage. */
+export interface ScriptCall {
+  readonly engine: LuaEngine;
+  readonly handle: number;
+  /** Bits, see {@link SCRIPT_FLAGS}; null for a script that says nothing of itself. */
+  readonly flags: number | null;
+  /** The interpreter broke or has grown large: it must not be used any more. */
+  readonly discardEngine: () => void;
+  /** The function that runs; null for a script, which remembers nothing. */
+  readonly called: { readonly name: string; readonly memory: ScriptMemory } | null;
+}
+
+export class ScriptRunner implements LuaHost {
+  readonly reply: ReplyWriter;
+  /** Its unit is open, and the member does something else. */
+  paused = false;
+  /**
+   * The error of a script that was ended and could not be undone. The keyspace still has its changes, so the runner
+   * must discard the whole unit and reset this to null.
+   */
+  failedRollback: string | null = null;
+  readonly #budget: ScriptBudget;
+  readonly #host: SessionHost;
+  readonly #runner: Runner;
+  readonly #args = new Arguments();
+  #call: ScriptCall | null = null;
+  /** The command that runs it is one of those that may not write. */
+  #readOnly = false;
+  #session: Session | null = null;
+  #slot = NO_SLOT;
+  /** That of the connection, which what the script selects does not change. */
+  #database = 0;
+  #outOfMemory = false;
+  #mayPause = false;
+  /** A script has left much memory for the garbage collector. */
+  #leftGarbage = false;
+  #engineBytesAtStart = 0;
+  /** The error that the script is being ended with; null while it may continue. */
+  #endedWith: string | null = null;
+  /** Pushes of the commands before it in the same EXEC. */
+  #pushesBefore = 0;
+  /** The state of the keyspace when the script was paused. */
+  readonly #atPause = { awaitedBatch: 0, nowMs: 0, rewinds: 0 };
+  #loadingEndsMs = 0;
+  /** The last error that it was answered by a command, which has been counted; without the line's end. */
+  #lastError = NO_ERROR;
+
+  constructor(host: SessionHost, runner: Runner) {
+    this.#host = host;
+    this.#runner = runner;
+    this.reply = new ReplyWriter(Math.min(MOST_LIMIT_BYTES, host.limits.replyBytes));
+    this.#budget = new ScriptBudget(host);
+  }
+
+  /** What an interpreter may hold, in bytes; it changes with `maxmemory`. */
+  get limitBytes(): number {
+    const eighth = (this.#host.node.settings.maxmemoryBytes || Infinity) / 8;
+    return Math.floor(Math.max(LEAST_LIMIT_BYTES, Math.min(MOST_LIMIT_BYTES, eighth)));
+  }
+
+  /** A new interpreter, for a node that has the program. */
+  newEngine(): LuaEngine {
+    const { lua, node } = this.#host;
+    const { program } = lua;
+    invariant(program !== null, 'nothing is compiled where there is no interpreter');
+    this.#collectGarbage();
+    const { redisVersion: version } = node.engine;
+    return new LuaEngine(program, this, { limitBytes: this.limitBytes, version });
+  }
+
+  /** Call on each tick of the member. */
+  ticked(): void {
+    this.#budget.ticked();
+    this.#collectGarbage();
+  }
+
+  #collectGarbage(): void {
+    if (this.#leftGarbage) this.#host.lua.collectGarbage();
+    this.#leftGarbage = false;
+  }
+
+  /** A script or function runs now. */
+  get running(): boolean {
+    return this.#call !== null && !this.paused;
+  }
+
+  /** It has run for so long that others are answered BUSY. */
+  get isLong(): boolean {
+    const { clock, node } = this.#host;
+    const thresholdMs = node.settings.number('busy-reply-threshold');
+    return this.paused && clock.monotonicMs() - this.#budget.startedMs >= thresholdMs;
+  }
+
+  /** Commands that touch the keyspace must wait. */
+  get holdsOthers(): boolean {
+    return this.paused ? !this.isLong : this.#budget.awaitsTick;
+  }
+
+  /**
+   * Runs it for the command that runs now, and writes its reply, unless it is `paused` then. The command's arguments
+   * from `firstKey` on are keys, so many of them, and then others.
+   */
+  run(call: ScriptCall, firstKey: number, keys: number, readOnly: boolean): void {
+    const { reply, args, session } = this.#runner;
+    const { called } = call;
+    const { keyspace, clusterMode } = this.#host;
+    const refusal = this.#refusalOfScript(call, readOnly);
+    if (refusal !== null) {
+      reply.error(refusal);
+      return;
+    }
+    this.#call = call;
+    this.#readOnly = readOnly;
+    this.#session = session;
+    this.#database = session.database;
+    this.#slot =
+      keys === 0 || !clusterMode
+        ? NO_SLOT
+        : keyspace.slotOf(args.bytes, args.start(firstKey), args.end(firstKey));
+    if (called !== null && called.memory.seenBatch > keyspace.awaitedBatch) {
+      keyspace.awaitedBatch = called.memory.seenBatch;
+    }
+    this.#outOfMemory = this.#host.outOfMemory;
+    this.#endedWith = null;
+    this.#mayPause = !session.inTransaction;
+    this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
+    this.#engineBytesAtStart = call.engine.bytes.length;
+    this.#budget.start();
+    keyspace.setSavepoint();
+    this.#go(call, args, firstKey, keys);
+  }
+
+  /** Goes on for a while with what is paused; its reply stands in the runner's when it is `paused` no more. */
+  resume(): void {
+    const call = this.#call;
+    if (call === null) return;
+    const { keyspace } = this.#host;
+    const before = this.#atPause;
+    // Committed entries and snapshots may have been applied during the pause.
+    const slotLeft = this.#slot !== NO_SLOT && !this.#host.owns(this.#slot);
+    if (slotLeft || keyspace.rewinds !== before.rewinds) this.end(ERRORS.scriptOutdated);
+    keyspace.awaitedBatch = Math.max(keyspace.awaitedBatch, before.awaitedBatch);
+    // As in Redis, no key expires in the middle of a script.
+    const { nowMs } = keyspace;
+    keyspace.nowMs = before.nowMs;
+    this.#budget.resume();
+    this.#go(call, null, 0, 0);
+    keyspace.nowMs = nowMs;
+  }
+
+  /** Ends the paused script with this error when it is next resumed. */
+  end(error: string): void {
+    this.#endedWith ??= error;
+  }
+
+  /** Ends what is paused, without a reply: what it has done is undone by others. */
+  abandon(): void {
+    if (this.paused) this.#call?.engine.abandon();
+    this.#over();
+  }
+
+  /** What others are answered while it {@link isLong}. */
+  get busyError(): string {
+    const called = this.#call?.called ?? null;
+    return called === null ? ERRORS.scriptIsLong : ERRORS.functionIsLong;
+  }
+
+  /** What runs and is paused now; null when nothing is. */
+  get current(): RunningScript | null {
+    const call = this.#call;
+    if (call === null) return null;
+    const forMs = this.#host.clock.monotonicMs() - this.#budget.startedMs;
+    return { functionName: call.called?.name ?? null, command: this.#runner.pausedArgs, forMs };
+  }
+
+  kill(kind: 'script' | 'function'): KillOutcome {
+    if (this.#call === null) return 'no-script';
+    if ((this.#call.called === null) !== (kind === 'script')) return 'other-kind';
+    this.end(ERRORS.scriptKilled);
+    return 'killed';
+  }
+
+  /** Begins, with the client's arguments, or goes on, with null. */
+  #go(call: ScriptCall, args: Arguments | null, firstKey: number, keys: number): void {
+    const { reply } = this.#runner;
+    const { engine, handle } = call;
+    let outcome: LuaOutcome;
+    try {
+      this.paused = false;
+      outcome =
+        args === null ? engine.resume() : engine.run(handle, args, firstKey, keys, reply.protocol);
+    } catch {
+      // The stack overflowed, memory ran out, or C code was aborted because it ignored a kill.
+      call.discardEngine();
+      this.#leftGarbage = true;
+      this.#fail(this.#endedWith ?? ERRORS.scriptBroke);
+      return;
+    }
+    this.paused = outcome === 'paused';
+    if (this.paused) {
+      const { keyspace } = this.#host;
+      this.#atPause.awaitedBatch = keyspace.awaitedBatch;
+      this.#atPause.nowMs = keyspace.nowMs;
+      this.#atPause.rewinds = keyspace.rewinds;
+      return;
+    }
+    this.#releaseMemory(call, outcome);
+    if (this.#endedWith !== null) {
+      // After a kill the interpreter's error also names the script and the line, as in Redis.
+      const isKill = this.#endedWith === ERRORS.scriptKilled;
+      const { bytes, replyStart, replyEnd } = engine;
+      this.#fail(isKill ? text(bytes, replyStart + 1, replyEnd - 2) : this.#endedWith);
+      return;
+    }
+    if (outcome === 'failed' && this.#budget.hasWritten) {
+      const error = text(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);
+      // Redis has no such limit, so a script cannot be expected to be safe when it fails there.
+      if (INTERPRETER_FULL.test(error)) {
+        this.#fail(error);
+        return;
+      }
+    }
+    if (this.#repeatsError(engine)) {
+      this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
+    }
+    this.#over();
+    reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
+  }
+
+  /** An interpreter's memory never shrinks. That of functions holds their state, so only a failure discards it. */
+  #releaseMemory({ engine, called, discardEngine }: ScriptCall, outcome: LuaOutcome): void {
+    const hasGrown = engine.bytes.length > Math.max(this.#engineBytesAtStart, LARGE_ENGINE_BYTES);
+    const discards = hasGrown && (called === null || outcome === 'failed');
+    if (discards) discardEngine();
+    if (discards || this.#endedWith === ERRORS.scriptTooLarge) this.#leftGarbage = true;
+  }
+
+  /** It answers with the error that a command has answered it, or ended by that. */
+  #repeatsError({ bytes, replyStart }: LuaEngine): boolean {
+    const { length } = this.#lastError;
+    if (length === 0) return false;
+    return compareBytes(bytes, replyStart, replyStart + length, this.#lastError, 0, length) === 0;
+  }
+
+  /** Rolls the script back and replies with the error. */
+  #fail(error: string): void {
+    const { keyspace, pushes } = this.#host;
+    if (keyspace.mayGoBack) keyspace.goBack();
+    else this.failedRollback ??= error;
+    pushes.cancel(this.#pushesBefore);
+    this.#over();
+    this.#runner.reply.error(error);
+  }
+
+  #over(): void {
+    this.#host.keyspace.forgetSavepoint();
+    const memory = this.#call?.called?.memory;
+    if (memory !== undefined) memory.seenBatch = this.#runner.seenBatch;
+    this.paused = false;
+    this.#session?.select(this.#database);
+    this.#call = null;
+    this.#session = null;
+    this.#lastError = NO_ERROR;
+    this.reply.clear();
+    this.#args.reset(this.reply.bytes);
+  }
+
+  /** Why the script may not start; null if it may. */
+  #refusalOfScript({ flags }: ScriptCall, readOnly: boolean): string | null {
+    if (this.#budget.timeIsUp) return ERRORS.scriptTooLong(this.#host.limits.scriptStallMs);
+    if (flags === null) return null;
+    if ((flags & NO_CLUSTER) !== 0 && this.#host.clusterMode) return ERRORS.scriptNotInCluster;
+    if ((flags & NO_WRITES) !== 0) return null;
+    if (this.#host.node.role !== 'master') return ERRORS.writingScriptAtReplica;
+    if (readOnly) return ERRORS.writingScriptReadOnly;
+    if ((flags & ALLOW_OOM) === 0 && this.#host.outOfMemory) return ERRORS.scriptOutOfMemory;
+    return null;
+  }
+
+  // LuaHost
+
+  call(
+    memory: Uint8Array,
+    ranges: Int32Array,
+    at: number,
+    count: number,
+    protocol: 2 | 3,
+  ): boolean {
+    const { reply } = this;
+    const { pushes } = this.#host;
+    const args = this.#argumentsOf(memory, ranges, at, count);
+    reply.clear();
+    reply.protocol = protocol;
+    const entry = this.#endedWith ?? this.#find(args);
+    if (typeof entry === 'string') {
+      reply.error(entry);
+      return this.#endedWith !== null;
+    }
+    const pushedBefore = pushes.madeBytes;
+    const refusal = this.#refusalOf(entry, args);
+    if (refusal === null) {
+      this.#runner.callWithin(entry, args, reply);
+    } else {
+      this.#host.statistics.rejected[entry.id]++;
+      reply.error(refusal);
+      this.#host.statistics.countError(errorCode(reply.bytes, 0));
+      if (this.#budget.hasWritten && TRANSIENT_REFUSALS.has(refusal)) this.end(refusal);
+    }
+    if (reply.bytes[0] === MINUS) {
+      this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
+      // The command itself refused to exceed the limits. Earlier writes are rolled back as if it had exceeded them.
+      if (refusal === null && this.#budget.hasWritten && OVER_BUDGET.test(text(this.#lastError))) {
+        this.end(ERRORS.scriptTooLarge);
+      }
+    }
+    const isLarge = reply.length > LARGE_REPLY_BYTES;
+    if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {
+      reply.clear();
+      reply.error(ERRORS.replyTooLargeForScript);
+    }
+    const pushedBytes = pushes.madeBytes - pushedBefore;
+    if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
+      this.end(ERRORS.scriptTooLarge);
+    }
+    return this.#endedWith !== null || entry.mayTakeLong || isLarge;
+  }
+
+  mayRun(
+    memory: Uint8Array,
+    ranges: Int32Array,
+    at: number,
+    count: number,
+  ): 'yes' | 'no' | 'unknown' {
+    const args = this.#argumentsOf(memory, ranges, at, count);
+    const entry = this.#find(args);
+    if (typeof entry === 'string' || this.#session === null) return 'unknown';
+    return checkRights(this.#session.user, entry, args, deniedAt) === null ? 'yes' : 'no';
+  }
+
+  /** Limits the compilation, or the loading of a library, that follows. */
+  limitLoading(mostMs: number): void {
+    this.#loadingEndsMs = this.#host.clock.monotonicMs() + mostMs;
+  }
+
+  check(): 'go-on' | 'kill' | 'pause' {
+    const nowMs = this.#host.clock.monotonicMs();
+    if (!this.running) return this.#checkLoading(nowMs);
+    if (this.#endedWith !== null) return 'kill';
+    const answer = this.#budget.checkTime(nowMs, this.#mayPause);
+    if (answer === 'kill') this.end(ERRORS.scriptTooLong(this.#host.limits.scriptStallMs));
+    return answer;
+  }
+
+  #checkLoading(nowMs: number): 'go-on' | 'kill' {
+    if (this.#loadingEndsMs === Number.POSITIVE_INFINITY) return 'go-on';
+    return this.#budget.allowsMore(nowMs) && nowMs < this.#loadingEndsMs ? 'go-on' : 'kill';
+  }
+
+  log(level: number, text: string): void {
+    this.#host.lua.log(level, text);
+  }
+
+  sha1(bytes: Uint8Array): string {
+    return this.#host.lua.sha1(bytes);
+  }
+
+  #argumentsOf(memory: Uint8Array, ranges: Int32Array, at: number, count: number): Arguments {
+    const args = this.#args;
+    const own = args.prepare(memory, count);
+    for (let i = 0; i < 2 * count; i++) own[i] = ranges[at + i];
+    return args;
+  }
+
+  /** The command that the arguments name, or an error. */
+  #find(args: Arguments): CommandEntry | string {
+    const command = this.#host.node.commands.find(args);
+    if (command === undefined) return ERRORS.unknownToScript;
+    const isContainer = command.subcommands.length > 0 && args.count > 1;
+    const entry = isContainer ? command.subcommand(args) : command;
+    if (entry === undefined) return ERRORS.unknownToScript;
+    return entry.allowsCount(args.count) && entry.run !== undefined ? entry : ERRORS.scriptArity;
+  }
+
+  /** Why the script may not run this command; null when it may. */
+  #refusalOf(entry: CommandEntry, args: Arguments): string | null {
+    const session = this.#session;
+    if (session === null || (entry.notInScripts && !this.#isDebug(entry))) {
+      return ERRORS.notFromScript;
+    }
+    const why = session.user.unrestricted ? null : whyDenied(session, entry, args);
+    if (why !== null) return ERRORS.deniedToScript(why);
+    if (entry.formatLevel > this.#host.formatLevel) return ERRORS.olderMembers;
+    const { limits } = this.#host;
+    if (growsLongKey(entry, args, limits)) return MEMORY_ERRORS.keyName(limits.keyBytes);
+    if (keyBytesInEffects(entry, args) > limits.queryBufferBytes) return ERRORS.tooManyForKey;
+    const tooLarge = refusalOfSize(args, this.#host.limits);
+    if (tooLarge !== null) return tooLarge;
+    const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
+    if (refusal !== null || !entry.hasKeys) return refusal;
+    if (namesKeptKey(entry, args)) return ERRORS.keptName;
+    if (!this.#host.clusterMode) return null;
+    return this.#refusalOfSlot(slotOf(entry, args, this.#host.keyspace));
+  }
+
+  /** Test suites for Redis have scripts answer what DEBUG PROTOCOL does. */
+  #isDebug(entry: CommandEntry): boolean {
+    return entry.name === 'debug' && this.#host.node.tests?.scriptsMayDebug === true;
+  }
+
+  #refusalOfWrite(session: Session, entry: CommandEntry): string | null {
+    const flags = this.#call?.flags ?? 0;
+    if (this.#readOnly || (flags & NO_WRITES) !== 0) return ERRORS.readOnlyScript;
+    const refusal = this.#host.refusalOfWrite(session);
+    if (refusal !== null) return refusal;
+    if (!entry.hasKeys && this.#host.holdsWrites(NO_SLOT)) return ERRORS.scriptMovingSlot;
+    if (entry.denyOom && this.#outOfMemory && (flags & ALLOW_OOM) === 0) {
+      return this.#host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory;
+    }
+    return null;
+  }
+
+  #refusalOfSlot(slot: number): string | null {
+    if (slot === NO_SLOT || slot === this.#slot) return null;
+    const flags = this.#call?.flags ?? 0;
+    const allowsAny = (flags & ALLOW_CROSS_SLOT) !== 0;
+    if (slot === CROSS_SLOT || (this.#slot !== NO_SLOT && !allowsAny))
+      return ERRORS.scriptCrossSlot;
+    if (!this.#host.owns(slot)) return ERRORS.scriptForeignSlot;
+    if (this.#host.holdsWrites(slot)) return ERRORS.scriptMovingSlot;
+    this.#slot = slot;
+    return null;
+  }
+}
+
+/** A script can build a command that a client could not send, for example by passing one large string many times. */
+function refusalOfSize(
+  args: Arguments,
+  { bulkBytes, queryBufferBytes }: SessionLimits,
+): string | null {
+  let totalBytes = 0;
+  for (let i = 1; i < args.count; i++) {
+    const length = args.length(i);
+    if (length > bulkBytes) return MEMORY_ERRORS.string(bulkBytes);
+    totalBytes += length;
+  }
+  return totalBytes > queryBufferBytes ? ERRORS.commandTooLargeForScript : null;
+}

@@ -1,0 +1,61 @@
+/** What a member does for its clients goes by parameters: they are taken over when they have changed. */
+import type { ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
+import type { ClientWatch } from './client-timeouts.ts';
+import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
+import { evictionRules } from '#node/shard/eviction.ts';
+import type { MemberLimits } from '#node/shard/options.ts';
+import type { ServingHost } from './serving.ts';
+
+const MIB = 1024 * 1024;
+/** Copies of a published message that exist while it is sent to the other members of a shard. */
+const RELAY_COPIES = 8;
+
+export function followSettings(
+  host: ServingHost,
+  clientWatch: ClientWatch,
+  limits: MemberLimits,
+): void {
+  const { settings, keyspace } = host;
+  const budget = memberBudget(limits, settings);
+  host.budget = budget;
+  host.replies.mostBytes = budget.replyBytes;
+  host.maxmemoryBytes = settings.number('maxmemory');
+  keyspace.eviction.rules = evictionRules(settings);
+  host.slowCommands.settingsChanged(settings);
+  host.aclLog.mostEntries = settings.number('acllog-max-len');
+  host.caches.keys.limit = settings.number('tracking-table-max-keys') || Infinity;
+  host.caches.keys.limitBytes = budget.trackingBytes;
+  host.caches.keepWithinLimit();
+  keyspace.events.flags = settings.eventClasses;
+  const { hardBytes, softBytes, softSeconds } = settings.subscriberLimit;
+  host.limits = {
+    ...host.limits,
+    pushes: { hardBytes, softBytes, softMs: softSeconds * 1000 },
+    ...commandLimitsOf(budget),
+    mostUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
+  };
+  clientWatch.limit = settings.replyLimit;
+  clientWatch.timeoutMs = settings.number('timeout') * 1000;
+}
+
+/** Adapts the limits to the data that the member holds and to its free memory. Call it at each tick. */
+export function followMemory(host: ServingHost): void {
+  const { budget, clientMemory, relays, replies } = host;
+  clientMemory.refresh();
+  replies.mostBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
+  const replyBytes = replies.mostBytes;
+  if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
+  relays.mostBytes = Math.min(
+    budget.valueBytes / 2,
+    Math.max(MIB, clientMemory.freeBytes / RELAY_COPIES),
+  );
+}
+
+export function clientMemoryLimitsOf(host: ServingHost): ClientMemoryLimits {
+  return {
+    clientBytes: host.budget.clientBytes,
+    replyBytes: host.budget.replyBytes,
+    unusedBytes: Math.max(0, host.maxmemoryBytes - host.keyspace.heldBytes),
+    sharedBytes: host.publisher.subscriptions.bytes + host.caches.keys.bytes,
+  };
+}

@@ -1,0 +1,603 @@
+/**
+ * The member as its clients see it: makes sessions, says whether a command may run here (slots, role,
+ * hand-over, limits), and lets replies go when they may.
+ *
+ * Sessions write what may leave this turn into one buffer, `replies`, and stand in `#turn`; when the turn ends and
+ * the clocks were read, each is released up to the newest committed batch. Those that must wait for longer then
+ * stand among the withheld and are released when more is committed, or the lease is back. So a reply needs no
+ * timer, no closure and, unless it waits, no copy.
+ */
+import { AclLog } from '#node/acl/log.ts';
+import type { UserTable } from '#node/acl/users.ts';
+import type { Clock } from '#base/clock.ts';
+import type { BlockedCommand } from '#node/commands/blocked-command.ts';
+import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { NodePort } from '#node/commands/node-port.ts';
+import type { ServerSettings } from '#node/commands/server/settings.ts';
+import { SlowCommands } from '#node/commands/server/slow-commands.ts';
+import type { MemoryBudget } from '#node/config/budget.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Moves } from '#node/migration/migrations.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import { ReplyWriter } from '#node/resp/reply.ts';
+import type { LuaParts, Refusal, SessionHost } from '#node/session/host.ts';
+import { FunctionTable } from '#node/session/scripting/function-table.ts';
+import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
+import { Monitors } from '#node/session/push/monitors.ts';
+import { Publisher } from '#node/session/push/publisher.ts';
+import { Caches } from '#node/session/push/client-tracking.ts';
+import { ClientMemory } from '#node/session/connection/client-memory.ts';
+import { Pushes } from '#node/session/push/pushes.ts';
+import { Runner } from '#node/session/runner.ts';
+import { ScriptCache } from '#node/session/scripting/script-cache.ts';
+import { Session } from '#node/session/session.ts';
+import { CommandStatistics } from '#node/session/statistics.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import { BlockedSessions } from './blocked.ts';
+import { ClientWatch } from './client-timeouts.ts';
+import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
+import { Figures } from '#node/shard/info/rates.ts';
+import { LossBound } from '#node/shard/replication/loss-bound.ts';
+import { Forwards } from './proxying.ts';
+import { clientMemoryLimitsOf, followMemory, followSettings } from './host-settings.ts';
+import type { Member } from '#node/shard/member.ts';
+import { MoveWaiters } from '#node/shard/slots/migration-waiters.ts';
+import { NodeView } from '#node/shard/info/node-view.ts';
+import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/options.ts';
+import type { Ownership } from '#node/shard/slots/ownership.ts';
+import { Pause } from './pause.ts';
+import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
+import { Readers } from '#node/shard/replication/readers.ts';
+import { Relays } from './pubsub-relay.ts';
+import { PARK, Routes } from '#node/shard/slots/routes.ts';
+import { WithheldSessions } from './pending-sessions.ts';
+
+/** The buffer's size from which on it is given back when it is empty. */
+const KEPT_REPLY_BYTES = 1024 * 1024;
+/** With so many bytes of replies a turn ends early: they leave while the processor's cache still holds them. */
+const MANY_REPLY_BYTES = 256 * 1024;
+/** Refused web requests are told once in so long. */
+const WEB_REQUESTS_EVERY_MS = 60_000;
+
+const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNoPrimary };
+const STALE: Refusal = { kind: 'error', line: ERRORS.clusterDownStale };
+const LOSS_BOUND: Refusal = { kind: 'denied', line: ERRORS.lossBound };
+const READ_ONLY: Refusal = { kind: 'denied', line: ERRORS.readOnlyReplica };
+
+export class ServingHost implements SessionHost, Clients {
+  readonly keyspace: Keyspace;
+  readonly clock: Clock;
+  limits: SessionHost['limits'];
+  readonly settings: ServerSettings;
+  readonly slowCommands = new SlowCommands();
+  /** `maxmemory` in bytes; 0 for none. */
+  maxmemoryBytes: number;
+  readonly statistics: CommandStatistics;
+  readonly aclLog = new AclLog();
+  readonly sessions = new Map<number, Session>();
+  readonly replies: ReplyWriter;
+  /** The limits that follow from the member's memory and its parameters. */
+  budget: MemoryBudget;
+  readonly clientMemory = new ClientMemory(() => clientMemoryLimitsOf(this));
+  readonly pushes = new Pushes(this);
+  readonly relays: Relays;
+  readonly publisher: Publisher;
+  readonly caches = new Caches(this);
+  readonly monitors = new Monitors(this);
+  readonly clusterMode: boolean;
+  readonly waitsForCommit: boolean;
+  /** Null when replies wait for commits anyway. */
+  readonly lossBound: LossBound | null;
+  turnMs: number;
+  overloaded = false;
+  /** Writes are refused for want of room on disks; as of the last tick. */
+  diskFull = false;
+  /** It is this primary's own disk that is full, and a majority's are not. */
+  othersHaveRoom = false;
+  readonly blocked = new BlockedSessions(this);
+  readonly readers: Readers;
+  readonly figures = new Figures();
+  readonly forwarded: Forwards;
+  readonly pause = new Pause();
+  /** The node as INFO and CLUSTER show it. */
+  readonly node: NodePort;
+  readonly runner: Runner;
+  readonly scripts: ScriptCache;
+  readonly moveWaiters: MoveWaiters;
+  readonly functions: FunctionTable;
+  readonly lua: LuaParts;
+  readonly #member: Member;
+  /** What a primary answers waits for an entry that was sent after it, whatever the clocks say. */
+  readonly #readsByLog: boolean;
+  readonly #limits: MemberLimits;
+  readonly #ports: MemberPorts;
+  readonly #ownership: Ownership;
+  readonly #routes: Routes;
+  /** Clocks are read once a turn: `turnMs` and the keyspace's time are this turn's. */
+  #clocksRead = false;
+  /** Sessions to release when the turn ends, the first #turnCount; the array is kept, so that no turn allocates. */
+  readonly #turn: (Session | null)[] = [];
+  #turnCount = 0;
+  /** Sessions whose replies wait for a commit or, with `#heldBack`, for a lease. */
+  readonly #withheld = new WithheldSessions();
+  /** The newest batch that the withheld were released up to. */
+  #releasedUpTo = 0;
+  #heldBack = false;
+  /** When the last turn ended, this member knew of all changes of its keys. */
+  #knewChanges = false;
+  /** Web requests are not told before. */
+  #quietUntilMs = 0;
+  /** Durability async: replies to writes that are not committed may leave, as of the last release. */
+  #acknowledgesAll = true;
+  readonly #parked = new Set<Session>();
+  readonly #moves: Moves;
+  readonly #clientWatch = new ClientWatch();
+  /** Sessions that stopped at a limit of their own and go on in the next turn. */
+  #later = new Set<Session>();
+
+  constructor(member: Member, options: MemberOptions, ports: MemberPorts) {
+    this.#member = member;
+    this.#readsByLog = options.reads === 'log';
+    this.#limits = options.limits;
+    this.#ports = ports;
+    this.keyspace = member.keyspace;
+    this.clock = ports.clock;
+    this.turnMs = ports.clock.monotonicMs();
+    this.clusterMode = options.clusterMode;
+    this.waitsForCommit = options.durability === 'sync';
+    const { asyncLossBoundMs } = options.limits;
+    this.lossBound = this.waitsForCommit ? null : new LossBound(member.batches, asyncLossBoundMs);
+    this.keyspace.notesHazards = this.waitsForCommit;
+    this.maxmemoryBytes = options.limits.maxmemoryBytes;
+    this.settings = settingsOf(options, this.keyspace.limits);
+    this.budget = memberBudget(options.limits, this.settings);
+    this.limits = { ...commandLimitsOf(this.budget), ...options.sessionLimits };
+    this.replies = new ReplyWriter(this.budget.replyBytes, KEPT_REPLY_BYTES);
+    this.statistics = new CommandStatistics(options.commands.size);
+    this.#ownership = options.ownership;
+    this.#moves = member.slotMoves.moves;
+    this.#routes = new Routes({
+      shard: options.identity.shard,
+      memberId: options.identity.memberId,
+      map: options.map,
+      leader: () => member.raft.leaderId,
+      isInformed: () => this.#member.caughtUpOnce,
+    });
+    this.moveWaiters = new MoveWaiters(this, this.#moves, this.#routes);
+    this.readers = new Readers(member.raft, ports.peers, this.sessions);
+    this.forwarded = new Forwards(member, this, ports, options.limits.leaderlessParkMs);
+    this.node = new NodeView(member, this, options);
+    this.relays = new Relays(this.pushes, ports.peers);
+    this.publisher = new Publisher(
+      this.pushes,
+      (channel, payload, ofShard) => this.relays.relay(channel, payload, ofShard),
+      this.limits.subscriptionBytes,
+    );
+    this.lua = ports.lua;
+    this.runner = new Runner(this);
+    this.scripts = new ScriptCache(this, this.runner);
+    this.functions = new FunctionTable(this, this.runner);
+    publishKeyEvents(this);
+  }
+
+  /** Connections with replies that wait. */
+  get withheldReplies(): number {
+    return this.#withheld.all.length;
+  }
+
+  /** Replies that wait for a commit or a lease, in bytes. */
+  get withheldBytes(): number {
+    return this.#withheld.bytes;
+  }
+
+  get users(): UserTable {
+    return this.#member.users;
+  }
+
+  get loaded(): boolean {
+    return this.#member.settings !== null && this.#member.caughtUpOnce;
+  }
+
+  get formatLevel(): number {
+    return this.#member.formatLevel;
+  }
+
+  get outOfMemory(): boolean {
+    if (this.diskFull) return true;
+    const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
+    if (this.keyspace.isWithin(limitBytes)) return false;
+    // a moment later keys may go again
+    if (this.#moves.keepsKeys && !this.keyspace.eviction.isOff) return false;
+    return !this.#member.deletesByItself(this.turnMs) || !this.keyspace.evictFor(limitBytes);
+  }
+
+  /** Looks, once a tick, at what is judged and shown by more than the present. */
+  measure(nowMs: number): void {
+    this.runner.scripts.ticked();
+    followMemory(this);
+    this.pushes.tick(nowMs);
+    this.forwarded.tick(nowMs);
+    this.#measureDisks();
+    this.#clientWatch.look(nowMs, this.sessions.values());
+    this.figures.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
+  }
+
+  /** W7: looks at the room on the own disk, and at what a majority of the voters has at least. */
+  #measureDisks(): void {
+    const { diskReserveBytes } = this.#limits;
+    const short = this.#ports.disk.freeBytes < diskReserveBytes;
+    const othersShort = this.#member.raft.majorityFreeBytes() < diskReserveBytes;
+    this.diskFull = short || othersShort;
+    this.othersHaveRoom = short && !othersShort;
+  }
+
+  get newestBatch(): number {
+    return this.#member.batches.newestNumber(this.keyspace.effects.length);
+  }
+
+  open(connection: ClientConnection): ClientHandler {
+    return this.serve(new Session(connection, this));
+  }
+
+  serve(session: Session): ClientHandler {
+    this.sessions.set(session.id, session);
+    return {
+      data: (bytes, start, end) => {
+        if (!this.#clocksRead) this.#readClocks();
+        session.feed(bytes, start, end);
+        if (this.replies.length > MANY_REPLY_BYTES) this.#member.turn();
+        else this.#ports.wake();
+      },
+      drained: () => {
+        if (!this.#clocksRead) this.#readClocks();
+        session.drained();
+        this.#ports.wake();
+      },
+      ended: () => {
+        session.endInput();
+        this.awaitTurn(session);
+        this.#ports.wake();
+      },
+      closed: () => {
+        session.closed();
+        if (this.clientMemory.mayResume) this.#ports.wake();
+      },
+    };
+  }
+
+  route(slot: number, write: boolean, session: Session, entry: CommandEntry): Refusal | null {
+    // needs neither a keyspace nor a primary: every member of the shard serves its channels
+    if (entry.isAboutChannels) {
+      if (slot < 0 || this.owns(slot)) return null;
+      return this.#routes.toOwner(slot, session.connection.listener);
+    }
+    const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;
+    if (this.#moves.active && this.#member.state === 'primary') {
+      if (this.moveWaiters.holds(session, entry, slot, changes)) return PARK;
+    }
+    let refusal = this.#judge(slot, write, session);
+    const waits = this.pause.holds(changes, this.turnMs) || this.runner.scripts.holdsOthers;
+    if (refusal === null && waits) refusal = PARK;
+    if (refusal === PARK) this.#parked.add(session);
+    return refusal;
+  }
+
+  leadOn(session: Session, entry: CommandEntry): Refusal | null {
+    const refusal = this.forwarded.judge(session, entry);
+    if (refusal?.kind === 'park' && !this.forwarded.isLed(session)) this.#parked.add(session);
+    return refusal;
+  }
+
+  owns(slot: number): boolean {
+    return this.#ownership.owns(slot);
+  }
+
+  holdsWrites(slot: number): boolean {
+    return this.#moves.active && this.#moves.parks(slot, true);
+  }
+
+  refusalOfWrite(session: Session): string | null {
+    if (this.#member.state !== 'primary') return ERRORS.readOnlyReplica;
+    if (this.lossBound === null) return null;
+    if (this.lossBound.stuck) return ERRORS.lossBound;
+    session.acknowledges = true;
+    return null;
+  }
+
+  scriptPaused(): void {
+    this.#ports.wake();
+  }
+
+  reloadKeyspace(): void {
+    this.#member.role.discardKeyspace();
+  }
+
+  beginUnit(): void {
+    this.keyspace.beginCommand();
+    if (this.#readsByLog && this.#member.state === 'primary') {
+      const { batches } = this.#member;
+      this.keyspace.awaitedBatch = batches.openNumber;
+      batches.awaited = true;
+    }
+  }
+
+  endUnit(awaitedBatch: number): void {
+    const { effects } = this.keyspace;
+    // what a killed script had written are hazards until its batch is committed, which may have become empty
+    if (awaitedBatch === this.#member.batches.openNumber) this.#member.batches.awaited = true;
+    if (effects.length === 0) return;
+    if (!this.waitsForCommit) this.#member.batches.noteEffects(this.turnMs);
+    this.#member.closeLargeBatch();
+    // much was written in this turn, which may have taken long
+    if (effects.length === 0 && !this.waitsForCommit) this.turnMs = this.clock.monotonicMs();
+    const { inFlightBytes } = this.#member;
+    if (inFlightBytes > this.#limits.maxInFlightBytes) this.overloaded = true;
+  }
+
+  awaitTurn(session: Session): void {
+    if (session.awaited) return;
+    session.awaited = true;
+    this.#turn[this.#turnCount++] = session;
+  }
+
+  awaitWake(session: Session, command: BlockedCommand): void {
+    this.blocked.add(session, command);
+  }
+
+  awaitNoWake(session: Session): void {
+    this.blocked.delete(session);
+  }
+
+  get servesWaiting(): boolean {
+    const { state, parking } = this.#member;
+    if (this.clientMemory.isOver) return false;
+    if (state !== 'primary') return state === 'replica';
+    return !parking && !this.pause.isOn(this.turnMs);
+  }
+
+  replicaRead(): void {
+    this.readers.seen();
+  }
+
+  resumeLater(session: Session): void {
+    this.#later.add(session);
+    this.#ports.wake();
+  }
+
+  webRequestRefused(address: string): void {
+    if (this.turnMs < this.#quietUntilMs) return;
+    this.#quietUntilMs = this.turnMs + WEB_REQUESTS_EVERY_MS;
+    this.#ports.events.webRequestRefused(address);
+  }
+
+  ended(session: Session): void {
+    this.#later.delete(session);
+    this.sessions.delete(session.id);
+    this.#parked.delete(session);
+    this.moveWaiters.forget(session);
+    this.forwarded.forget(session);
+    this.#withheld.delete(session);
+  }
+
+  /** A turn starts: sessions that may go on do. */
+  turnStarted(): void {
+    this.#readClocks();
+    this.runner.resumeScript();
+    if (this.parkedMayGo) this.#resumeParked();
+    this.clientMemory.resumeWaiting();
+    if (this.#later.size === 0) return;
+    const later = this.#later;
+    this.#later = new Set();
+    for (const session of later) session.resume();
+  }
+
+  /** Commands were parked, and the next turn runs or redirects them. */
+  get parkedMayGo(): boolean {
+    return this.#parked.size > 0 && !this.#mustPark();
+  }
+
+  /** The turn is over: lets go what may go. */
+  turnEnded(): void {
+    if (this.blocked.count > 0 && !this.runner.scripts.paused) this.#lookAtBlocked();
+    if (this.#turnCount > 0 || this.withheldReplies > 0) this.#release();
+    if (this.caches.size > 0) this.#lookAfterCaches();
+    if (this.pushes.waiting || this.relays.waiting) this.#releasePushes();
+    this.forwarded.turnEnded();
+    this.replies.clear();
+    if (this.#clocksRead && this.statistics.countTurn()) {
+      this.statistics.observeTurn(this.clock.monotonicMs() - this.turnMs);
+    }
+    this.#clocksRead = false;
+    this.#judgeLoad();
+    if (this.clientMemory.isOver) this.clientMemory.enforce(this.clock.monotonicMs());
+    if (this.clientMemory.mayResume) this.#ports.wake();
+  }
+
+  /** Rule W6: the outcome of what is under way is unknown; nothing more leaves. */
+  steppedDown(): void {
+    this.runner.abandonScript();
+    this.pushes.discard();
+    this.relays.discard();
+    this.pause.end();
+    const { committedNumber } = this.#member.batches;
+    for (const session of this.sessions.values()) {
+      // an acknowledged write may be lost (async): WAIT must not take another's place in the log for it
+      const isOpen = session.entangled || session.lastWrite > committedNumber;
+      // What a plain client listens to, or waits for, happens at the primary alone. He comes again when he is closed,
+      // as with any server that is started anew; UNBLOCKED is a fault to most, at which workers of Celery end.
+      const waits = session.listens || session.blocked;
+      if (isOpen || (waits && !this.clusterMode)) session.abort();
+    }
+    this.forwarded.closeGuests();
+    this.caches.forgetAll(committedNumber);
+    this.#knewChanges = false;
+    this.blocked.unblock();
+  }
+
+  /** Parameters have changed: those that this part of the member goes by are read anew. */
+  settingsChanged(): void {
+    followSettings(this, this.#clientWatch, this.#limits);
+    for (const session of this.sessions.values()) session.limitsChanged();
+  }
+
+  usersChanged(): void {
+    for (const session of this.sessions.values()) session.usersChanged();
+  }
+
+  /** This member serves reads of its shard as a replica: in touch with its leader, nothing uncommitted inside. */
+  get freshReplica(): boolean {
+    const { batches, caughtUpOnce, raft, rebuilding, leaderContactMs } = this.#member;
+    if (batches.inFlightCount > 0 || !caughtUpOnce || raft.leaderId === '' || rebuilding)
+      return false;
+    return this.clock.monotonicMs() - leaderContactMs <= this.#limits.replicaMaxStalenessMs;
+  }
+
+  /** No leader is known, but not for long. */
+  get electing(): boolean {
+    if (this.#member.raft.leaderId !== '') return false;
+    const leaderlessMs = this.#member.role.leaderlessMs(this.clock.monotonicMs());
+    return leaderlessMs < this.#limits.leaderlessParkMs;
+  }
+
+  #lookAtBlocked(): void {
+    this.blocked.look(this.turnMs);
+    if (this.servesWaiting) this.runner.waker.serve();
+  }
+
+  #judge(slot: number, write: boolean, session: Session): Refusal | null {
+    const member = this.#member;
+    if (slot >= 0 && !this.#ownership.owns(slot)) {
+      return this.#routes.toOwner(slot, session.connection.listener);
+    }
+    if (member.state === 'primary') {
+      if (member.parking) return PARK;
+      return write && this.lossBound !== null ? this.#judgeWrite(this.lossBound, session) : null;
+    }
+    if (member.state === 'pending') return PARK;
+    if (!write && (session.readOnly || slot < 0)) {
+      this.replicaRead();
+      return this.freshReplica ? null : STALE;
+    }
+    if (slot < 0) return READ_ONLY;
+    const moved = this.#routes.toPrimary(session.connection.listener);
+    if (moved !== null) return moved;
+    return this.electing ? PARK : CLUSTER_DOWN;
+  }
+
+  #judgeWrite(lossBound: LossBound, session: Session): Refusal | null {
+    if (lossBound.stuck) return LOSS_BOUND;
+    if (lossBound.isNear(this.turnMs)) return PARK;
+    session.acknowledges = true;
+    return null;
+  }
+
+  /** Commands would still be parked. */
+  #mustPark(): boolean {
+    const member = this.#member;
+    if (this.pause.isOn(this.turnMs) || this.runner.scripts.holdsOthers) return true;
+    const { lossBound } = this;
+    if (member.state === 'primary') {
+      if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
+      return lossBound.isNear(this.clock.monotonicMs());
+    }
+    return member.state === 'pending' || this.electing;
+  }
+
+  /** A primary answers within its lease; a replica answers from what is committed. */
+  #mayRelease(): boolean {
+    if (this.#member.role.reloading) return false;
+    return this.#member.state === 'primary' ? this.#member.leaseHolds() : true;
+  }
+
+  #release(): void {
+    const upTo = this.#member.batches.committedNumber;
+    const news = this.#heldBack || upTo !== this.#releasedUpTo;
+    if (this.#turnCount === 0 && !news) return;
+    const may = this.#mayRelease();
+    this.#acknowledgesAll = !(this.lossBound?.isReached(this.clock.monotonicMs()) ?? false);
+    const turn = this.#turn;
+    const count = this.#turnCount;
+    this.#turnCount = 0;
+    for (let at = 0; at < count; at++) {
+      const session = turn[at];
+      turn[at] = null;
+      if (session !== null) this.#releaseOne(session, may ? upTo : LEAVES_AT_ONCE);
+    }
+    this.#heldBack = !may;
+    if (!may || !news) return;
+    this.#releasedUpTo = upTo;
+    this.#releaseWithheld(upTo);
+  }
+
+  /** Who caches is to forget everything when this member may not know, or may not tell, what has changed. */
+  #lookAfterCaches(): void {
+    this.caches.broadcast();
+    const { state } = this.#member;
+    if (state === 'pending') return;
+    const knows = state === 'primary' ? this.#member.leaseHolds() : this.freshReplica;
+    if (!knows && this.#knewChanges) this.caches.forgetAll(this.#member.batches.committedNumber);
+    this.#knewChanges = knows;
+  }
+
+  /** After the replies of the same commit. */
+  #releasePushes(): void {
+    const upTo = this.#mayRelease() ? this.#member.batches.committedNumber : LEAVES_AT_ONCE;
+    this.pushes.release(upTo);
+    this.relays.release(upTo);
+  }
+
+  #releaseOne(session: Session, upTo: number): void {
+    session.awaited = false;
+    this.#releaseUpTo(session, upTo);
+    if (!session.ended) this.#withheld.update(session);
+  }
+
+  #releaseUpTo(session: Session, upTo: number): void {
+    if (!this.#acknowledgesAll && session.acknowledges && session.lastWrite > upTo) {
+      session.release(LEAVES_AT_ONCE);
+      return;
+    }
+    session.release(upTo);
+    if (upTo !== LEAVES_AT_ONCE) session.acknowledges = false;
+  }
+
+  #releaseWithheld(upTo: number): void {
+    const withheld = this.#withheld.all;
+    for (let at = withheld.length - 1; at >= 0; at--) {
+      const session = withheld[at];
+      this.#releaseUpTo(session, upTo);
+      if (!session.ended) this.#withheld.update(session);
+    }
+  }
+
+  #readClocks(): void {
+    this.#clocksRead = true;
+    this.turnMs = this.clock.monotonicMs();
+    this.keyspace.nowMs = this.#member.shardTimeMs();
+  }
+
+  #judgeLoad(): void {
+    const { maxInFlightBytes, maxWithheldBytes } = this.#limits;
+    const { inFlightBytes } = this.#member;
+    if (inFlightBytes > maxInFlightBytes || this.withheldBytes > maxWithheldBytes) {
+      this.overloaded = true;
+    } else if (
+      this.overloaded &&
+      inFlightBytes <= maxInFlightBytes / 2 &&
+      this.withheldBytes <= maxWithheldBytes / 2
+    ) {
+      this.overloaded = false;
+      this.#readClocks();
+      for (const session of this.sessions.values()) session.resume();
+      this.#ports.wake();
+    }
+  }
+
+  #resumeParked(): void {
+    if (this.#parked.size === 0) return;
+    const parked = [...this.#parked];
+    this.#parked.clear();
+    for (const session of parked) session.resume();
+    this.#ports.wake();
+  }
+}

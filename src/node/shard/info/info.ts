@@ -1,0 +1,177 @@
+/** What INFO says of a member: its own figures and those of the process that it runs in. */
+import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
+import { memoryOfSession } from '#node/session/connection/client-info.ts';
+import type { ServerSettings } from '#node/commands/server/settings.ts';
+import type { Member } from '#node/shard/member.ts';
+import type { MemberOptions } from '#node/shard/options.ts';
+import type { ServingHost } from '#node/shard/clients/serving.ts';
+
+export function infoOf(member: Member, host: ServingHost, options: MemberOptions): InfoData {
+  const { identity, limits } = options;
+  const facts = options.process();
+  const { keyspace } = member;
+  const { subscriptions } = host.publisher;
+  let inputBufferBytes = 0;
+  let outputBufferBytes = 0;
+  let clientBytes = 0;
+  let blockedForTime = 0;
+  for (const session of host.sessions.values()) {
+    inputBufferBytes = Math.max(inputBufferBytes, session.heldInputBytes);
+    outputBufferBytes = Math.max(
+      outputBufferBytes,
+      session.withheldBytes + session.connection.bufferedBytes + (session.pushes?.bytes ?? 0),
+    );
+    clientBytes += memoryOfSession(session);
+    if (session.blocked && Number.isFinite(session.blockedUntilMs)) blockedForTime++;
+  }
+  return {
+    engine: options.engine,
+    clusterMode: options.clusterMode,
+    version: identity.version,
+    processId: facts.processId,
+    runId: facts.runId,
+    operatingSystem: facts.operatingSystem,
+    tcpPort: facts.clientPort,
+    nowMs: host.clock.wallMs(),
+    uptimeSeconds: facts.uptimeSeconds,
+    loading: !host.loaded,
+    clients: {
+      connected: host.sessions.size,
+      max: facts.maxConnections,
+      blocked: host.blocked.count,
+      blockedForTime,
+      awaitedKeys: host.runner.waker.awaitedKeys,
+      tracking: host.caches.size,
+      inputBufferBytes,
+      outputBufferBytes,
+      memoryBytes: clientBytes,
+      limitBytes: host.clientMemory.limitBytes,
+      evicted: host.clientMemory.evictedCount,
+      maxValueBytes: host.limits.bulkBytes,
+      maxReplyBytes: host.limits.replyBytes,
+      received: facts.connectionsReceived,
+      refused: facts.connectionsRefused,
+    },
+    tracking: {
+      keys: host.caches.keys.size,
+      items: host.caches.keys.items,
+      prefixes: host.caches.prefixCount,
+    },
+    memory: {
+      usedBytes: keyspace.memoryBytes,
+      heldBytes: keyspace.heldBytes,
+      reservedBytes: keyspace.reservedBytes,
+      peakBytes: host.figures.peakBytes(keyspace.memoryBytes),
+      residentBytes: facts.residentBytes,
+      maxmemoryBytes: host.maxmemoryBytes,
+      policy: host.settings.get('maxmemory-policy'),
+      systemBytes: facts.systemBytes,
+      logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,
+    },
+    scripts: {
+      count: host.scripts.count,
+      textBytes: host.scripts.textBytes,
+      functions: host.functions.count,
+      libraries: keyspace.libraries.all.size,
+      libraryBytes: keyspace.libraries.bytes,
+      scriptBytes: host.scripts.interpreterBytes,
+      functionBytes: host.functions.bytes,
+    },
+    persistence: {
+      healthy: true,
+      lastSnapshotSeconds: member.snapshots.lastMadeSeconds,
+      lastSnapshotTookSeconds:
+        member.snapshots.lastMadeSeconds === 0
+          ? -1
+          : Math.round(member.snapshots.lastTookMs / 1000),
+      snapshotRunning: member.snapshots.making,
+      entriesSinceSnapshot: member.raft.commitIndex - (member.snapshots.newest?.index ?? 0),
+    },
+    replication: replicationOf(member, host, options),
+    cpu: facts.cpu,
+    statistics: host.statistics,
+    rates: host.figures.rates,
+    percentiles: percentilesOf(host.settings),
+    denied: host.aclLog.denied,
+    keyspace: {
+      databases: keyspace.databases(),
+      expired: keyspace.statistics.expired,
+      evicted: keyspace.statistics.evicted,
+      hits: keyspace.statistics.hits,
+      misses: keyspace.statistics.misses,
+    },
+    pubsub: {
+      channels: subscriptions.count('channel'),
+      patterns: subscriptions.count('pattern'),
+      shardChannels: subscriptions.count('shard-channel'),
+    },
+    holdfast: {
+      cluster: identity.cluster,
+      shard: identity.shard,
+      member: identity.name,
+      member_id: identity.memberId,
+      state: member.state,
+      durability: options.durability,
+      reads: options.reads,
+      async_loss_bound_ms: options.durability === 'async' ? limits.asyncLossBoundMs : 0,
+      oldest_uncommitted_ms: Number.isFinite(member.batches.oldestMs)
+        ? Math.max(0, Math.round(host.clock.monotonicMs() - member.batches.oldestMs))
+        : 0,
+      raft_term: member.raft.term,
+      raft_commit_index: member.raft.commitIndex,
+      raft_applied_index: member.applier.appliedIndex,
+      raft_last_index: member.raft.lastIndex,
+      log_first_index: member.raft.firstIndex,
+      snapshot_index: member.snapshots.newest?.index ?? 0,
+      snapshot_size_bytes: member.snapshots.newest?.sizeBytes ?? 0,
+      settings_revision: member.settings?.revision ?? 0,
+      lease_valid: member.leaseHolds() ? 1 : 0,
+      forwarded_connections: host.forwarded.count,
+      withheld_reply_bytes: host.withheldBytes,
+      in_flight_bytes: member.batches.inFlightBytes,
+    },
+  };
+}
+
+function percentilesOf(settings: ServerSettings): readonly number[] {
+  if (settings.get('latency-tracking') === 'no') return [];
+  const texts = settings.get('latency-tracking-info-percentiles').split(' ');
+  return texts.filter((text) => text !== '').map(Number);
+}
+
+export function replicationOf(
+  member: Member,
+  host: ServingHost,
+  { identity, map }: MemberOptions,
+): InfoData['replication'] {
+  const { raft } = member;
+  const now = host.clock.monotonicMs();
+  const descriptor = map.shard(identity.shard);
+  const endpointOf = (memberId: string): { host: string; port: number } | undefined =>
+    descriptor?.members.find((candidate) => candidate.memberId === memberId)?.endpoints[0];
+  const replicas: InfoReplica[] = [];
+  for (const follower of raft.progress()) {
+    const endpoint = endpointOf(follower.id);
+    if (endpoint === undefined) continue; // a log member, or not known yet
+    const lagSeconds = Math.max(0, (now - follower.lastContactMs) / 1000);
+    const online = follower.caughtUp;
+    replicas.push({ ...endpoint, online, offset: follower.match, lagSeconds });
+  }
+  const primary = raft.role === 'leader' ? undefined : endpointOf(raft.leaderId);
+  return {
+    role: raft.role === 'leader' ? 'master' : 'replica',
+    replicationId: identity.clusterId.replaceAll('-', '').padEnd(40, '0').slice(0, 40),
+    offset: raft.role === 'leader' ? raft.lastIndex : member.applier.appliedIndex,
+    firstOffset: raft.firstIndex,
+    primary:
+      primary === undefined
+        ? null
+        : {
+            host: primary.host,
+            port: primary.port,
+            up: host.freshReplica,
+            silentSeconds: Math.max(0, Math.floor((now - member.leaderContactMs) / 1000)),
+          },
+    replicas,
+  };
+}

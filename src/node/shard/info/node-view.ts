@@ -1,0 +1,257 @@
+/** The node as INFO, CLUSTER, CLIENT and ACL commands see it. */
+import { SLOT_COUNT } from '#base/slot.ts';
+import type { AclLog } from '#node/acl/log.ts';
+import type { UserTable } from '#node/acl/users.ts';
+import { endpointOf, nodeIdOf } from '#node/cluster/descriptor.ts';
+import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { CommandIndex } from '#node/commands/command-index.ts';
+import type {
+  ClientFilter,
+  ClusterMember,
+  ClusterShard,
+  NodePort,
+  TestPort,
+} from '#node/commands/node-port.ts';
+import { renderInfo } from '#node/commands/server/info.ts';
+import type { InfoData } from '#node/commands/server/info-data.ts';
+import type { ServerSettings } from '#node/commands/server/settings.ts';
+import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
+import type { EngineIdentity } from '#node/commands/server/version.ts';
+import type { SessionPort } from '#node/commands/session-port.ts';
+import { ERRORS } from '#node/resp/errors.ts';
+import { isOfType } from '#node/session/connection/client-info.ts';
+import type { FunctionTable } from '#node/session/scripting/function-table.ts';
+import type { Publisher } from '#node/session/push/publisher.ts';
+import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
+import type { Session } from '#node/session/session.ts';
+import type { CommandStatistics } from '#node/session/statistics.ts';
+import { infoOf, replicationOf } from './info.ts';
+import type { Member } from '#node/shard/member.ts';
+import type { MemberOptions } from '#node/shard/options.ts';
+import type { ServingHost } from '#node/shard/clients/serving.ts';
+import { standInOf } from '#node/shard/slots/advertised-primary.ts';
+import { TestCommands } from '#node/shard/test-commands.ts';
+
+export class NodeView implements NodePort {
+  readonly commands: CommandIndex;
+  readonly engine: EngineIdentity;
+  readonly clusterMode: boolean;
+  readonly nodeId: string;
+  readonly settings: ServerSettings;
+  readonly slowCommands: SlowCommands;
+  readonly tests: TestPort | null;
+  readonly #member: Member;
+  readonly #host: ServingHost;
+  readonly #options: MemberOptions;
+
+  constructor(member: Member, host: ServingHost, options: MemberOptions) {
+    this.#member = member;
+    this.#host = host;
+    this.#options = options;
+    this.commands = options.commands;
+    this.engine = options.engine;
+    this.clusterMode = options.clusterMode;
+    this.nodeId = nodeIdOf(options.identity.memberId);
+    this.settings = host.settings;
+    this.slowCommands = host.slowCommands;
+    const { stall } = options;
+    this.tests = stall === undefined ? null : new TestCommands(member, host, stall);
+  }
+
+  get users(): UserTable {
+    return this.#member.users;
+  }
+
+  get aclLog(): AclLog {
+    return this.#host.aclLog;
+  }
+
+  get publisher(): Publisher {
+    return this.#host.publisher;
+  }
+
+  get scripts(): ScriptCache {
+    return this.#host.scripts;
+  }
+
+  get functions(): FunctionTable {
+    return this.#host.functions;
+  }
+
+  get statistics(): CommandStatistics {
+    return this.#host.statistics;
+  }
+
+  get role(): 'master' | 'replica' {
+    return this.#member.raft.role === 'leader' ? 'master' : 'replica';
+  }
+
+  info(sections: readonly string[]): string {
+    return renderInfo(this.facts(), this.commands, sections);
+  }
+
+  get replication(): InfoData['replication'] {
+    return replicationOf(this.#member, this.#host, this.#options);
+  }
+
+  get lastSnapshotSeconds(): number {
+    return this.#member.snapshots.lastMadeSeconds;
+  }
+
+  facts(): InfoData {
+    return infoOf(this.#member, this.#host, this.#options);
+  }
+
+  randomBytes(count: number): Uint8Array {
+    return this.#options.randomBytes(count);
+  }
+
+  /** `ok` when every slot has an owner with a known primary. */
+  get clusterState(): 'ok' | 'fail' {
+    let covered = 0;
+    for (const descriptor of this.#options.map.shards()) {
+      if (this.#primaryOf(descriptor) === '') continue;
+      for (const [first, last] of this.#slotsOf(descriptor)) covered += last - first + 1;
+    }
+    return covered === SLOT_COUNT ? 'ok' : 'fail';
+  }
+
+  get currentEpoch(): number {
+    return Math.max(1, this.#options.map.currentEpoch());
+  }
+
+  clusterShards(listener: string): readonly ClusterShard[] {
+    return this.#options.map.shards().map((descriptor) => this.#clusterShard(descriptor, listener));
+  }
+
+  countKeysInSlot(slot: number): number {
+    return this.#host.keyspace.countKeysInSlot(slot);
+  }
+
+  keysInSlot(slot: number, limit: number): readonly Uint8Array[] {
+    return this.#host.keyspace.keysInSlot(slot, limit);
+  }
+
+  clients(filter: ClientFilter): readonly SessionPort[] {
+    return this.#matching(filter);
+  }
+
+  killClients(filter: ClientFilter): number {
+    const matching = this.#matching(filter);
+    for (const session of matching) session.kill();
+    return matching.length;
+  }
+
+  unblockClient(id: number, withError: boolean): boolean {
+    const session = this.#host.sessions.get(id);
+    if (session === undefined) return false;
+    return this.#host.runner.waker.interrupt(session, withError ? ERRORS.unblockedByClient : null);
+  }
+
+  pauseClients(durationMs: number, reads: boolean): void {
+    this.#host.pause.begin(this.#host.turnMs, durationMs, reads);
+  }
+
+  unpauseClients(): void {
+    this.#host.pause.end();
+  }
+
+  holds(write: number): boolean {
+    const { batches, raft } = this.#member;
+    return raft.durableIndex >= batches.lastIndexOf(write);
+  }
+
+  replicasHolding(write: number): number {
+    const { batches, raft } = this.#member;
+    // nobody counts who has said nothing yet
+    const index = Math.max(1, batches.lastIndexOf(write));
+    const { logMembers } = this.#options.identity;
+    let replicas = 0;
+    for (const { id, match, lostLog } of raft.progress()) {
+      if (!logMembers.has(id) && !lostLog && match >= index) replicas++;
+    }
+    return replicas;
+  }
+
+  get shardTimeMs(): number {
+    return this.#member.shardTimeMs();
+  }
+
+  #matching(filter: ClientFilter): Session[] {
+    return [...this.#host.sessions.values()].filter((session) => matches(session, filter));
+  }
+
+  /** The memberId of a shard's primary; '' when it has none or none is known. */
+  #primaryOf(descriptor: ShardDescriptor): string {
+    const own = descriptor.shard === this.#options.identity.shard;
+    const leader = own ? this.#member.raft.leaderId : descriptor.primary;
+    return dataVoters(descriptor).some(({ memberId }) => memberId === leader) ? leader : '';
+  }
+
+  /** This shard's own by its log, others' by gossip. */
+  #slotsOf({ shard }: ShardDescriptor): readonly (readonly [number, number])[] {
+    const { identity, ownership, map } = this.#options;
+    return shard === identity.shard ? ownership.spans : map.rangesOf(shard);
+  }
+
+  #clusterShard(descriptor: ShardDescriptor, listener: string): ClusterShard {
+    const primary = this.#primaryOf(descriptor);
+    const first = primary || this.#standIn(descriptor, listener);
+    const members = dataVoters(descriptor)
+      .map((member) => clusterMember(member, member.memberId === first, listener))
+      .filter((member) => member !== null)
+      .sort((a, b) => (a.role === b.role ? 0 : a.role === 'master' ? -1 : 1));
+    return {
+      slots: this.#slotsOf(descriptor),
+      epoch: Math.max(1, ...descriptor.slots.map(({ epoch }) => epoch)),
+      shardId: descriptor.shard.padStart(40, '0'),
+      hasPrimary: primary !== '',
+      members,
+    };
+  }
+
+  #standIn(descriptor: ShardDescriptor, listener: string): string {
+    const { shard, memberId } = this.#options.identity;
+    if (descriptor.shard !== shard) return '';
+    const candidates = dataVoters(descriptor)
+      .filter((member) => endpointOf(member, listener) !== undefined)
+      .map((member) => member.memberId);
+    return standInOf(candidates, descriptor.primary, memberId, this.#host.electing);
+  }
+}
+
+/** The members that may be primary. */
+function dataVoters({ members }: ShardDescriptor): MemberDescriptor[] {
+  return members.filter(({ kind, role }) => kind === 'data' && role !== 'learner');
+}
+
+function clusterMember(
+  member: MemberDescriptor,
+  isPrimary: boolean,
+  listener: string,
+): ClusterMember | null {
+  const endpoint = endpointOf(member, listener);
+  if (endpoint === undefined) return null;
+  return {
+    nodeId: nodeIdOf(member.memberId),
+    host: endpoint.host,
+    ip: endpoint.host,
+    port: endpoint.port,
+    tls: endpoint.tls,
+    busPort: member.peerPort,
+    role: isPrimary ? 'master' : 'replica',
+    online: member.state === 'online',
+    replicationOffset: 0,
+  };
+}
+
+function matches(session: Session, filter: ClientFilter): boolean {
+  if (filter.ids !== undefined && !filter.ids.has(session.id)) return false;
+  if (filter.address !== undefined && session.remoteAddress !== filter.address) return false;
+  if (filter.localAddress !== undefined && session.localAddress !== filter.localAddress) {
+    return false;
+  }
+  if (filter.userName !== undefined && session.userName !== filter.userName) return false;
+  if (filter.type !== undefined && !isOfType(session, filter.type)) return false;
+  return filter.skipId !== session.id;
+}

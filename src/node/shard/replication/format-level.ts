@@ -1,0 +1,61 @@
+/**
+ * What a primary logs once, as soon as every member reads it (`format-negotiation.ts`): who owns the shard's slots,
+ * which until
+ * then is what the bootstrap record says; and up to which format level the content of what follows may be.
+ */
+import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import type { Member } from '#node/shard/member.ts';
+import {
+  encodeOwnership,
+  KIND_LEVEL_2,
+  KIND_LEVEL_3,
+  KIND_LEVEL_4,
+  KIND_LEVEL_5,
+  KIND_OWNERSHIP,
+} from './payload.ts';
+import type { Proposals } from './proposals.ts';
+import type { Readership } from './format-negotiation.ts';
+
+/** The newest first: who reads it reads the others too. */
+const LEVEL_KINDS = [KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
+const NO_PAYLOAD = new Uint8Array(0);
+
+export class FormatEntries {
+  readonly #member: Member;
+  readonly #readership: Readership;
+  readonly #proposals: Proposals;
+  /** By kind: each is proposed once in a term, and then it is committed or the term is over. */
+  readonly #proposedTerms = new Map<number, number>();
+
+  constructor(member: Member, readership: Readership, proposals: Proposals) {
+    this.#member = member;
+    this.#readership = readership;
+    this.#proposals = proposals;
+  }
+
+  tick(nowMs: number): void {
+    const { ownership, formatLevel, serves, raft, applier } = this.#member;
+    if ((ownership.logged && formatLevel === FORMAT_LEVEL) || !serves) return;
+    // who belongs to the shard is settled only when that is committed
+    if (raft.transferring || raft.configIndex !== applier.configIndex) return;
+    if (!ownership.logged) this.#propose(KIND_OWNERSHIP, nowMs);
+    for (const kind of LEVEL_KINDS) {
+      if (formatLevel >= levelOf(kind) || this.#propose(kind, nowMs)) return;
+    }
+  }
+
+  /** False when it may not, or cannot, be proposed now. */
+  #propose(kind: number, nowMs: number): boolean {
+    const { ownership, raft } = this.#member;
+    const { term } = raft;
+    if (this.#proposedTerms.get(kind) === term) return true;
+    if (!this.#readership.all(levelOf(kind), raft, nowMs)) return false;
+    const payload = kind === KIND_OWNERSHIP ? encodeOwnership(ownership.ranges) : NO_PAYLOAD;
+    const index = raft.propose(kind, payload, nowMs);
+    if (index === 0) return false;
+    this.#proposedTerms.set(kind, term);
+    // a checkpoint waits until it is applied
+    void this.#proposals.wait(index, term);
+    return true;
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * What the shard puts into log entries. Raft carries these bytes without reading them; its own kinds
+ * are below {@link KIND_EFFECTS}.
+ *
+ * An EFFECTS entry holds whole units (rule W4): `[shard time f64][flags u8][effects]`. A unit that is too
+ * large for one entry spans several: the first has {@link FIRST_PART}, the last {@link LAST_PART}, and
+ * nothing of it is applied before the last is committed. An entry of whole units carries both flags.
+ *
+ * What comes to the log later gets a kind of a new format level (`#node/raft/entry.ts`), and is proposed when every
+ * member has said that it reads that level ({@link Readership}). New content of a kind that there is comes after an
+ * entry that announces it ({@link KIND_LEVEL_2} and those above).
+ */
+import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
+import type { UserDefinition } from '#node/acl/users.ts';
+import { decodeSlots, encodeSlots, type SlotRange } from '#node/cluster/descriptor.ts';
+
+export const KIND_EFFECTS = 2;
+export const KIND_SETTINGS = 3;
+/** Every data member's next snapshot is of the keyspace after this entry. No payload. */
+export const KIND_CHECKPOINT = 4;
+/** What the keyspace was after a checkpoint: {@link encodeDigest}. */
+export const KIND_DIGEST = 5;
+/** Which slots the shard owns, all of them: {@link encodeOwnership}. Of format level 1. */
+export const KIND_OWNERSHIP = 0x16;
+/** What follows in the log may have content of format level 2, in entries of any kind. No payload. */
+export const KIND_LEVEL_2 = 0x20;
+/** The same of format level 3. */
+export const KIND_LEVEL_3 = 0x30;
+/** The same of format level 4: slots may move. */
+export const KIND_LEVEL_4 = 0x40;
+/** The same of format level 5. */
+export const KIND_LEVEL_5 = 0x50;
+/**
+ * The shard goes on with one member that was left, in a new generation: what it owns (`#node/migration/entries.ts`).
+ */
+export const KIND_GENERATION = 0x51;
+/** What became of slots that move (`#node/migration/entries.ts`). */
+export const KIND_MOVE = 0x41;
+/** A piece of the keys that come with slots (the same). */
+export const KIND_MOVE_PIECE = 0x42;
+
+export const FIRST_PART = 1;
+export const LAST_PART = 2;
+
+/** Bytes before the effects in an EFFECTS payload. */
+export const EFFECTS_HEADER_BYTES = 9;
+
+/** Appends the payload of an EFFECTS entry with effects[start, end), decided at `shardTimeMs` (rule W8). */
+export function encodeEffects(
+  into: ByteWriter,
+  shardTimeMs: number,
+  flags: number,
+  effects: Uint8Array,
+  start: number,
+  end: number,
+): void {
+  into.float64(shardTimeMs);
+  into.uint8(flags);
+  into.raw(effects, start, end);
+}
+
+export interface EffectsHeader {
+  readonly shardTimeMs: number;
+  readonly flags: number;
+}
+
+/** The header of an EFFECTS payload; the effects are what follows {@link EFFECTS_HEADER_BYTES}. */
+export function decodeEffectsHeader(payload: Uint8Array): EffectsHeader {
+  const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
+  return { shardTimeMs: view.getFloat64(0, true), flags: payload[8] };
+}
+
+/** The content of the keyspace at a checkpoint, as its leader had it. */
+export interface CheckpointDigest {
+  /** The checkpoint's index. */
+  readonly index: number;
+  /** 32 hexadecimal digits. */
+  readonly digest: string;
+}
+
+export function encodeDigest({ index, digest }: CheckpointDigest): Uint8Array {
+  const writer = new ByteWriter(64);
+  writer.uint53(index);
+  writer.string(digest);
+  return writer.copy();
+}
+
+/** The inverse of {@link encodeDigest}; the payload comes from a checksummed log. */
+export function decodeDigest(payload: Uint8Array): CheckpointDigest {
+  const reader = new ByteReader(payload);
+  return { index: reader.uint53(), digest: reader.string() };
+}
+
+export function encodeOwnership(slots: readonly SlotRange[]): Uint8Array {
+  const writer = new ByteWriter(64);
+  encodeSlots(slots, writer);
+  return writer.copy();
+}
+
+/** The inverse of {@link encodeOwnership}. */
+export function decodeOwnership(payload: Uint8Array): SlotRange[] {
+  return decodeSlots(new ByteReader(payload));
+}
+
+/** Users and parameters of the whole shard at one revision; a later revision replaces all of it. */
+export interface Settings {
+  /** 1 or more, rising. */
+  readonly revision: number;
+  /** With the SHA-256 of passwords, never a password. */
+  readonly users: readonly UserDefinition[];
+  readonly parameters: Readonly<Record<string, string>>;
+}
+
+export function encodeSettings(settings: Settings): Uint8Array {
+  return utf8(JSON.stringify(settings));
+}
+
+export function decodeSettings(payload: Uint8Array): Settings {
+  return JSON.parse(text(payload)) as Settings;
+}

@@ -1,0 +1,174 @@
+/** Moving slots (`#node/migration`) as a part of this member: what it needs of Raft, keyspace, clients and gossip. */
+import type { SlotMap } from '#node/cluster/slot-map.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
+import { encodeMoveEntry } from '#node/migration/entries.ts';
+import { encodeFrame, type MoveFrame } from '#node/migration/frames.ts';
+import type { MoveHost } from '#node/migration/host.ts';
+import { Ledger } from '#node/migration/ledger.ts';
+import { Moves, type MovesStatus } from '#node/migration/migrations.ts';
+import type { Member } from '#node/shard/member.ts';
+import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
+import { KIND_MOVE, KIND_MOVE_PIECE } from '#node/shard/replication/payload.ts';
+import { PEER_FRAME_MOVE, type Peers } from '#node/shard/ports.ts';
+import type { Proposals } from '#node/shard/replication/proposals.ts';
+
+export type { MovesStatus } from '#node/migration/migrations.ts';
+
+const NO_LIBRARIES = new Uint8Array(0);
+/** From this format level on all members read what is logged of moves. */
+const LEVEL = 4;
+
+export class SlotMoves implements MoveHost {
+  readonly shard: string;
+  readonly ledger: Ledger;
+  readonly keys: Keyspace;
+  readonly moves: Moves;
+  readonly wake: () => void;
+  readonly #member: Member;
+  readonly #map: SlotMap;
+  readonly #peers: Peers;
+  readonly #proposals: Proposals;
+  readonly #monotonicMs: () => number;
+
+  constructor(
+    member: Member,
+    { identity, map, ownership }: MemberOptions,
+    ports: MemberPorts,
+    proposals: Proposals,
+  ) {
+    const { clock, peers } = ports;
+    this.#member = member;
+    this.shard = identity.shard;
+    this.wake = () => ports.wake();
+    this.#map = map;
+    this.#peers = peers;
+    this.#proposals = proposals;
+    this.#monotonicMs = () => clock.monotonicMs();
+    this.keys = member.keyspace;
+    this.ledger = new Ledger(ownership, identity.kind === 'data' ? member.keyspace : null);
+    this.moves = new Moves(this);
+  }
+
+  /** Call between units, after what is committed has been applied. */
+  run(): void {
+    if (!this.moves.active || !this.#member.serves) return;
+    if (this.#member.host.runner.scripts.paused) return;
+    this.moves.run(this.#monotonicMs());
+  }
+
+  receive(fromMemberId: string, bytes: Uint8Array): void {
+    // a script that takes long has its unit open: what is not answered is said again
+    if (!this.#member.serves || this.#member.host.runner.scripts.paused) return;
+    this.moves.receive(fromMemberId, bytes, this.#monotonicMs());
+  }
+
+  status(): MovesStatus {
+    return this.moves.status(this.#monotonicMs());
+  }
+
+  /** The shard takes no slots any more; false when it has some, or a move is not over. */
+  async retire(): Promise<boolean> {
+    const { ledger } = this;
+    if (ledger.retired) return true;
+    const isBusy = ledger.coming.size > 0 || ledger.leaving.size > 0;
+    if (isBusy || this.#member.ownership.ranges.length > 0 || !this.mayBegin) return false;
+    const index = this.propose(encodeMoveEntry({ op: 'retire' }));
+    if (index === 0) return false;
+    await this.#proposals.wait(index, this.#member.raft.term);
+    return ledger.retired;
+  }
+
+  get appliedIndex(): number {
+    return this.#member.applier.appliedIndex;
+  }
+
+  get newestBatch(): number {
+    return this.#member.host.newestBatch;
+  }
+
+  get committedBatch(): number {
+    return this.#member.batches.committedNumber;
+  }
+
+  get shardTimeMs(): number {
+    return this.#member.shardTimeMs();
+  }
+
+  get mayBegin(): boolean {
+    return this.#member.formatLevel >= LEVEL && this.#member.ownership.logged;
+  }
+
+  get checkpointIsDue(): boolean {
+    return this.#member.checkpointIsDue;
+  }
+
+  get hasRoom(): boolean {
+    const { diskFull, maxmemoryBytes } = this.#member.host;
+    return !diskFull && (maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes));
+  }
+
+  isSure(): boolean {
+    return this.#member.applier.caughtUp && this.#member.leaseHolds();
+  }
+
+  propose(payload: Uint8Array): number {
+    return this.#propose(KIND_MOVE, payload);
+  }
+
+  proposePiece(payload: Uint8Array): number {
+    return this.#propose(KIND_MOVE_PIECE, payload);
+  }
+
+  librariesFor(shard: string): Uint8Array {
+    const isNew = this.#map.shard(shard)?.slots.length === 0;
+    return isNew ? encodeLibraries(this.keys.libraries.all) : NO_LIBRARIES;
+  }
+
+  takeLibraries(libraries: Uint8Array): void {
+    const { ownership, host } = this.#member;
+    const isNew = ownership.ranges.length === 0 && this.keys.libraries.all.size === 0;
+    if (libraries.length === 0 || !isNew) return;
+    // as a command would: they are logged with the open batch
+    host.beginUnit();
+    for (const library of decodeLibraries(libraries).values()) this.keys.libraries.put(library);
+    host.endUnit(0);
+  }
+
+  send(shard: string, frame: MoveFrame): boolean {
+    const primary = this.#map.shard(shard)?.primary ?? '';
+    if (primary === '') return false;
+    this.answer(primary, frame);
+    return true;
+  }
+
+  answer(memberId: string, frame: MoveFrame): void {
+    this.#peers.send(memberId, PEER_FRAME_MOVE, encodeFrame(frame));
+  }
+
+  ownerOf(slot: number): string {
+    return this.#map.ownerOf(slot)?.shard ?? '';
+  }
+
+  owns(slot: number): boolean {
+    return this.#member.ownership.owns(slot);
+  }
+
+  waitersMayGo(): void {
+    this.#member.host.moveWaiters.letGo();
+  }
+
+  moved(first: number, last: number): void {
+    this.#member.host.moveWaiters.sendOn(first, last);
+  }
+
+  #propose(kind: number, payload: Uint8Array): number {
+    const { raft } = this.#member;
+    // what was executed before stands before it in the log: a replica empties and fills the slots in this order
+    if (raft.transferring || !this.#member.closeBatch()) return 0;
+    const index = raft.propose(kind, payload, this.#monotonicMs());
+    // a checkpoint waits until it is applied
+    if (index !== 0) void this.#proposals.wait(index, raft.term);
+    return index;
+  }
+}

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { Cache } from '#kube/cache.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { clustersOfUser, INDEX, WATCHED } from './context.ts';
+import type { UsersInForce, WatchedKind } from './context.ts';
+
+function object(kind: string, name: string): KubeObject {
+  return { apiVersion: 'holdfast.dev/v1alpha1', kind, metadata: { name, namespace: 'app' } };
+}
+
+test('a User matters to the clusters of its ACLs, and to those that admit it without an ACL', () => {
+  const refers = { ACL: ['app/ada'], MemoryCluster: ['app/my-acl'] };
+  const caches = Object.fromEntries(
+    WATCHED.map((kind) => {
+      const named = kind === 'ACL' || kind === 'MemoryCluster' ? refers[kind] : [];
+      return [kind, new Cache({ [INDEX.refers]: () => named })];
+    }),
+  ) as Record<WatchedKind, Cache>;
+  caches.ACL.set(object('ACL', 'my-acl'));
+  caches.MemoryCluster.set(object('MemoryCluster', 'shop'));
+  const admits = (...userNames: string[]): UsersInForce => {
+    return { aclName: 'gone', applied: true, userNames, refused: {} };
+  };
+  const usersInForce = new Map([
+    ['app/shop', admits('ada')],
+    ['app/orphan', admits('ada', 'bob')],
+    ['app/others', admits('bob')],
+    ['elsewhere/shop', admits('ada')],
+  ]);
+  expect(clustersOfUser({ caches, usersInForce }, 'app/ada')).toEqual(['app/shop', 'app/orphan']);
+});

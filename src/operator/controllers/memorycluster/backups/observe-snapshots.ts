@@ -1,0 +1,46 @@
+/** The Snapshots that matter to a cluster, as they stand in the cache. */
+import { INDEX } from '#operator/controllers/context.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+
+export function snapshotFacts({ caches }: World, cluster: KubeObject): readonly SnapshotFacts[] {
+  const found = new Set(caches.Snapshot.by(INDEX.refers, keyOf(cluster)));
+  const last = stringAt(cluster, 'spec', 'finalSnapshotName');
+  const named = caches.Snapshot.get(`${cluster.metadata.namespace ?? ''}/${last}`);
+  if (named !== undefined) found.add(named);
+  return [...found].map(factsOf);
+}
+
+function factsOf(snapshot: KubeObject): SnapshotFacts {
+  const { name, uid = '', labels, annotations, creationTimestamp = '' } = snapshot.metadata;
+  const said = (type: string) => {
+    const conditions = listAt(snapshot, 'status', 'conditions');
+    const condition = conditions.find((one) => stringAt(one, 'type') === type);
+    return { reason: stringAt(condition, 'reason'), message: stringAt(condition, 'message') };
+  };
+  return {
+    name,
+    uid,
+    source: sourceOf(labels),
+    clusterId: annotations?.[ANNOTATIONS.clusterId] ?? '',
+    clusterUid: annotations?.[ANNOTATIONS.clusterUid],
+    phase: stringAt(snapshot, 'status', 'phase'),
+    createdAt: creationTimestamp,
+    completedAt: stringAt(snapshot, 'status', 'completedAt'),
+    ...said('Ready'),
+    copyOf: stringAt(snapshot, 'spec', 'copyOf'),
+    isCut: fieldAt(snapshot, 'status', 'progressPercentage') !== undefined,
+    verify: fieldAt(snapshot, 'spec', 'verify') === true,
+    verifiedAt: stringAt(snapshot, 'status', 'verifiedAt'),
+    verdict: said('Verified'),
+  };
+}
+
+/** Who asked for a Snapshot with these labels. */
+export function sourceOf(labels: Readonly<Record<string, string>> = {}): SnapshotFacts['source'] {
+  const source = labels[LABELS.source];
+  return source === 'automated' || source === 'final' ? source : 'manual';
+}

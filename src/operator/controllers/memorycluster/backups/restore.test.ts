@@ -1,0 +1,205 @@
+/** A new cluster that begins with a backup: whom its courier visits, and that nothing half restored is ever served. */
+import { expect, test } from 'vitest';
+import type { CourierFacts, CourierSight } from '#operator/controllers/backup-job/job-state.ts';
+import type { Seed } from '#admin-client/wire.ts';
+import { errandHash } from '#operator/resources/backup-job.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type {
+  MemberFacts,
+  Observed,
+  RestoreFacts,
+} from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  created,
+  news,
+  NOW,
+  running,
+  serving,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const LATER = '2026-01-01T00:10:00.000Z';
+const SPEC = { numShards: 2, snapshotName: 'monday' };
+const SHARDS = ['0001', '0002'];
+const MANIFEST = 'old/id/monday.json';
+const NOBODY: CourierSight = { facts: { state: 'absent' }, errand: '' };
+
+const ORIGIN: RestoreFacts['origin'] = {
+  backups: { volumeClaim: { name: 'backups', path: '' }, encryption: { secretName: '' } },
+  manifest: MANIFEST,
+};
+
+/** Two shards whose members run, unformed; each says that it holds `seedOf` it. */
+function waiting(
+  courier: CourierSight = NOBODY,
+  seedOf: (member: string) => Seed | null | undefined = () => null,
+  spec: object = SPEC,
+): Observed {
+  const observed = running({ spec });
+  const members = [...observed.members.keys()].map((name): [string, MemberFacts] => {
+    const content = seedOf(name);
+    if (content === undefined) return [name, member(observed, name)];
+    const seed = content === null ? null : { ...content, voters: beside(observed, name) };
+    return [name, changed(observed, name, { seed })];
+  });
+  const restore = { origin: ORIGIN, problem: '', courier, hasCourier: courier !== NOBODY };
+  return { ...observed, members: new Map(members), restore };
+}
+
+/** memberIds of the shard that the member is in. */
+function beside({ members }: Observed, name: string): string[] {
+  const shard = name.slice(0, name.lastIndexOf('-'));
+  const all = [...members].filter(([other]) => other.startsWith(shard));
+  return all.map(([, { status }]) => status?.memberId ?? '');
+}
+
+function member({ members }: Observed, name: string): MemberFacts {
+  const facts = members.get(name);
+  if (facts === undefined) throw new Error(`there is no ${name}`);
+  return facts;
+}
+
+function sent(observed: Observed, now = NOW): Extract<Action, { type: 'send-courier' }>['order'] {
+  const action = plan(observed, now).actions.find(({ type }) => type === 'send-courier');
+  if (action?.type !== 'send-courier') throw new Error('no courier is sent');
+  return action.order;
+}
+
+/** A courier that was told what this cluster wants. */
+function courier(facts: CourierFacts): CourierSight {
+  return { facts, errand: errandHash(sent(waiting()).task) };
+}
+
+const RESTORED = {
+  state: 'done',
+  result: {
+    type: 'restored',
+    leftOut: ['3 keys of the module type ReJSON-RL'],
+    seeds: SHARDS.map((shard) => ({ shard, digest: `digest-${shard}`, records: 3 })),
+  },
+} as const satisfies CourierFacts;
+
+function seedOf(name: string): Seed {
+  return { digest: `digest-${name.split('-')[1]}`, records: 3 };
+}
+
+function condition({ status }: Plan, type: string): string {
+  const found = status.conditions.find((one) => one.type === type);
+  return found === undefined ? '' : `${found.status} ${found.reason}: ${found.message}`;
+}
+
+function records(observed: Observed): readonly unknown[] {
+  return plan(observed, NOW).actions.flatMap((action) =>
+    action.type === 'create' ? [JSON.parse(Object(action.manifest['data'])['record.json'])] : [],
+  );
+}
+
+test('its courier visits the first members of all shards, and no shard is formed before', () => {
+  const { task } = sent(waiting());
+  expect(task).toMatchObject({
+    task: 'restore',
+    manifest: MANIFEST,
+    store: { kind: 'folder', path: '/backups' },
+    clusterMode: true,
+    cluster: {
+      shards: [
+        { name: '0001', slots: [[0, 8191]], members: [{ memberId: 'id-shop-0001-001' }, {}, {}] },
+        { name: '0002', slots: [[8192, 16383]] },
+      ],
+    },
+  });
+  const planned = plan(waiting(), NOW);
+  expect(news(planned).filter((line) => /create|bootstrap/.test(line))).toEqual([]);
+  expect(condition(planned, 'Ready')).toContain('False Restoring');
+  expect(planned.status).toMatchObject({
+    phase: 'creating',
+    restore: { place: 'volume claim backups', manifest: MANIFEST },
+  });
+});
+
+test('what expires may be shifted, by the same time for all attempts of a courier', () => {
+  const restoreFrom = { snapshotName: 'monday', expiry: 'shift' };
+  const observed = waiting(NOBODY, () => null, { numShards: 2, restoreFrom });
+  const [first, second] = [sent(observed), sent(observed, LATER)];
+  expect(first.task).toMatchObject({ expiry: 'shift', nowMs: Date.parse(NOW) });
+  expect(second.task).toMatchObject({ nowMs: Date.parse(LATER) });
+  // the one that was sent first goes on
+  expect(errandHash(second.task)).toBe(errandHash(first.task));
+  expect(errandHash(second.task)).not.toBe(errandHash(sent(waiting()).task));
+});
+
+test('all shards are formed when the courier says so and every member has its seed', () => {
+  const done = courier(RESTORED);
+  expect(records(waiting(done, seedOf))).toMatchObject(
+    SHARDS.map((shard) => ({ shard, seed: { digest: `digest-${shard}` } })),
+  );
+  const { leftOut } = RESTORED.result;
+  expect(plan(waiting(done, seedOf), NOW).status).toMatchObject({ restore: { leftOut } });
+  const lacks = (name: string) => (name === 'shop-0002-l01' ? null : seedOf(name));
+  expect(records(waiting(done, lacks))).toEqual([]);
+});
+
+test('what members hold of an earlier try forms nothing', () => {
+  const busy = courier({ state: 'busy', percentage: 40, trouble: '' });
+  const observed = waiting(busy, seedOf);
+  expect(records(observed)).toEqual([]);
+  expect(plan(observed, NOW).status.restore?.progressPercentage).toBe(40);
+  expect(records(waiting({ ...courier(RESTORED), errand: 'another' }, seedOf))).toEqual([]);
+});
+
+test('when one shard is formed the others follow without the word of the courier', () => {
+  const observed = waiting(NOBODY, seedOf);
+  const [record] = serving({ spec: SPEC }).records;
+  const half = { ...observed, records: new Map([record]) };
+  expect(records(half)).toMatchObject([{ shard: '0002', seed: { digest: 'digest-0002' } }]);
+  expect(news(plan(half, NOW))).not.toContain('send-courier');
+});
+
+test('a failure says why, and is tried again after a while or with another spec', () => {
+  const message = 'shard 0001 needs 900 MiB, and its members have room for 320';
+  const failed = courier({ state: 'failed', message, endedAt: NOW });
+  const planned = plan(waiting(failed), NOW);
+  expect(planned.status.phase).toBe('restore-failed');
+  expect(condition(planned, 'Stalled')).toBe(`True RestoreFailed: ${message}`);
+  expect(news(planned)).not.toContain('dismiss-courier');
+  expect(news(plan(waiting(failed), LATER))).toContain('dismiss-courier');
+  const other = plan(waiting({ ...failed, errand: 'with less memory' }), NOW);
+  expect(news(other)).toContain('dismiss-courier');
+  expect(other.status.phase).toBe('creating');
+});
+
+test('members whose image knows no seeds are named', () => {
+  const planned = plan(
+    waiting(NOBODY, () => undefined),
+    NOW,
+  );
+  expect(condition(planned, 'Stalled')).toContain('the image of shop-0001-001 is too old');
+  expect(news(planned)).not.toContain('send-courier');
+});
+
+test('nothing is built for a Snapshot that is not complete', () => {
+  const problem = 'the Snapshot monday is not complete';
+  const restore = { origin: null, problem, courier: NOBODY, hasCourier: false };
+  const planned = plan({ ...created({ spec: SPEC }), restore }, NOW);
+  expect(planned.actions).toEqual([]);
+  expect(condition(planned, 'Accepted')).toBe(`False SnapshotNotReady: snapshotName: ${problem}`);
+});
+
+test('a cluster that has served and lost all begins empty where a person says so', () => {
+  const previous = serving({ spec: SPEC }).previous;
+  const planned = records({ ...waiting(), previous });
+  expect(planned).toHaveLength(2);
+  expect(planned[0]).not.toHaveProperty('seed');
+});
+
+test('a cluster that has begun needs its Snapshot no more, and keeps saying what it was', () => {
+  const observed = serving({ spec: SPEC });
+  const restore = { origin: null, problem: 'there is none', courier: NOBODY, hasCourier: true };
+  const previous = { ...plan(observed, NOW).status, restore: { place: 'p', manifest: 'm' } };
+  const planned = plan({ ...observed, restore, previous }, NOW);
+  expect(news(planned)).toEqual(['dismiss-courier']);
+  expect(planned.status).toMatchObject({ phase: 'available', restore: { place: 'p' } });
+  expect(condition(planned, 'Accepted')).toContain('True');
+});

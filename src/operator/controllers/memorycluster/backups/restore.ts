@@ -1,0 +1,198 @@
+/**
+ * A new cluster that begins with a backup. A courier gives the first members of all shards their seeds; only when it
+ * says that all of them are there a first shard is formed, so nothing half restored is ever served. Pure.
+ */
+import type { RestoreTask } from '#backup/catalog/task.ts';
+import { describePlace } from '#api/backups.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
+import { clusterAccess, errandHash } from '#operator/resources/backup-job.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
+import { commonSeed } from '#operator/topology/formation.ts';
+import { memberCounts, shardMembers, shardNames } from '#operator/topology/members.ts';
+import { equalSlotRanges } from '#operator/topology/slots.ts';
+import type { SlotRange } from '#operator/topology/slots.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { Observed, RestoreFacts } from '#operator/controllers/memorycluster/observed.ts';
+
+export type RestoreOrder = Extract<Action, { readonly type: 'send-courier' }>['order'];
+
+export interface Restoration {
+  /** What a courier is told; null: there is nothing to tell yet, or any more. */
+  readonly order: RestoreOrder | null;
+  /** For each shard that is not formed the digest of what it begins with; null: not known yet. */
+  readonly seeds: ReadonlyMap<string, string | null>;
+  /** Why it does not go on; '' when it does. */
+  readonly trouble: string;
+}
+
+/** Until a restore that failed is tried again. */
+const AGAIN_MS = 300_000;
+/** As many as the status has room for. */
+const MOST_LEFT_OUT = 20;
+
+/** A shard that has no record yet. */
+interface NewShard {
+  readonly name: string;
+  readonly slots: SlotRange;
+  readonly members: readonly {
+    readonly name: string;
+    readonly kind: 'data' | 'log';
+    readonly status: NonNullable<ReturnType<typeof statusOf>> | null;
+  }[];
+}
+
+interface Terms extends Pick<RestoreTask, 'maxmemoryBytes'> {
+  /** '' when it is not known yet. */
+  readonly clusterId: string;
+  /** RFC 3339. */
+  readonly now: string;
+}
+
+/** null: the cluster begins empty, or has begun. */
+export function planRestoration(
+  observed: Observed,
+  context: ClusterContext,
+  terms: Terms,
+): Restoration | null {
+  const { restore, records } = observed;
+  if (restore === null || hasServed(observed.previous)) return null;
+  const shards = newShards(observed, context);
+  if (shards.length === 0) return null;
+  const seeds = (of: (shard: NewShard) => string | null): Restoration['seeds'] =>
+    new Map(shards.map((shard) => [shard.name, of(shard)]));
+  // A record was made only when the seeds of all shards were there.
+  const held = seeds(({ members }) => commonSeed(members));
+  if (records.size > 0 && [...held.values()].every((digest) => digest !== null)) {
+    return { order: null, seeds: held, trouble: '' };
+  }
+  const unknown = seeds(() => null);
+  if (restore.origin === null) return { order: null, seeds: unknown, trouble: restore.problem };
+  const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
+  if (terms.clusterId === '' || waits) return { order: null, seeds: unknown, trouble: '' };
+  const old = shards.flatMap(({ members }) =>
+    members.filter(({ status }) => status?.seed === undefined),
+  );
+  if (old.length > 0) {
+    const trouble = `the image of ${old[0].name} is too old to begin with a backup`;
+    return { order: null, seeds: unknown, trouble };
+  }
+  const order = orderOf(restore.origin, context, shards, terms);
+  const { courier } = restore;
+  const isItsOwn = courier.errand === errandHash(order.task);
+  const { facts } = courier;
+  if (isItsOwn && facts.state === 'done' && facts.result.type === 'restored') {
+    const given = new Map(facts.result.seeds.map(({ shard, digest }) => [shard, digest]));
+    const isWhole = shards.every((shard) => commonSeed(shard.members) === given.get(shard.name));
+    return { order, seeds: isWhole ? held : unknown, trouble: '' };
+  }
+  return { order, seeds: unknown, trouble: isItsOwn ? troubleOf(restore) : '' };
+}
+
+function troubleOf({ courier: { facts } }: RestoreFacts): string {
+  if (facts.state === 'failed') return facts.message;
+  return facts.state === 'busy' ? facts.trouble : '';
+}
+
+function statusOf({ members }: Observed, name: string) {
+  return members.get(name)?.status ?? null;
+}
+
+function newShards(observed: Observed, { name, spec }: ClusterContext): readonly NewShard[] {
+  const ranges = equalSlotRanges(spec.numShards);
+  return shardNames(spec.numShards).flatMap((shard, at) => {
+    if (observed.records.has(shard)) return [];
+    const members = shardMembers(name, shard, memberCounts(spec)).map((member) => ({
+      name: member.name,
+      kind: member.kind,
+      status: statusOf(observed, member.name),
+    }));
+    return [{ name: shard, slots: ranges[at], members }];
+  });
+}
+
+function orderOf(
+  { backups, manifest }: NonNullable<RestoreFacts['origin']>,
+  context: ClusterContext,
+  shards: readonly NewShard[],
+  { clusterId, maxmemoryBytes, now }: Terms,
+): RestoreOrder {
+  const { spec } = context;
+  const task: RestoreTask = {
+    task: 'restore',
+    ...accessTo(backups),
+    manifest,
+    cluster: clusterAccess(
+      { ...context, clusterId },
+      shards.map(({ name, slots, members }) => ({
+        name,
+        slots: [slots],
+        members: members.map(({ name: member, kind, status }) => ({
+          name: member,
+          kind,
+          memberId: status?.memberId ?? '',
+        })),
+      })),
+    ),
+    clusterMode: spec.clusterMode,
+    maxmemoryBytes,
+    expiry: spec.restoreFrom?.expiry ?? 'keep',
+    nowMs: Date.parse(now),
+  };
+  return { task, backups: withIdentity(backups, spec.serviceAccountName) };
+}
+
+/** @param now RFC 3339 */
+export function restoreActions(
+  { restore }: Observed,
+  restoration: Restoration | null,
+  now: string,
+): readonly Action[] {
+  if (restore === null) return [];
+  const dismiss: Action = { type: 'dismiss-courier' };
+  // All shards are formed.
+  if (restoration === null) return restore.hasCourier ? [dismiss] : [];
+  const { order } = restoration;
+  if (order === null) return [];
+  const { facts, errand } = restore.courier;
+  if (facts.state === 'absent') return [{ type: 'send-courier', order }];
+  const isOver =
+    facts.state === 'failed' && Date.parse(now) - Date.parse(facts.endedAt) >= AGAIN_MS;
+  const isOther = errand !== errandHash(order.task);
+  return isOver || isOther || facts.state === 'speechless' ? [dismiss] : [];
+}
+
+/** What the cluster begins with, for `kubectl describe`; it stays when it has begun. */
+export function reportRestore({
+  restore,
+  previous,
+}: Observed): Pick<MemoryClusterStatus, 'restore'> {
+  const origin = restore?.origin ?? null;
+  if (restore === null || origin === null || hasServed(previous)) {
+    return previous?.restore === undefined ? {} : { restore: previous.restore };
+  }
+  const { facts } = restore.courier;
+  const percentage = facts.state === 'busy' ? facts.percentage : null;
+  const isDone = facts.state === 'done' && facts.result.type === 'restored';
+  const leftOut = isDone ? facts.result.leftOut.slice(0, MOST_LEFT_OUT) : [];
+  return {
+    restore: {
+      place: describePlace(origin.backups),
+      manifest: origin.manifest,
+      ...(percentage === null ? {} : { progressPercentage: percentage }),
+      ...(leftOut.length === 0 ? {} : { leftOut }),
+    },
+  };
+}
+
+/** Such a cluster is not new: where a person has it begin anew, it begins empty. */
+export function hasServed(status: MemoryClusterStatus | undefined): boolean {
+  return ['available', 'updating', 'unavailable'].includes(status?.phase ?? '');
+}
+
+/** Does a cluster of this spec begin with a backup, when it is new? */
+export function beginsWithBackup(spec: MemoryClusterSpec): boolean {
+  const isAsked = spec.snapshotName !== '' || spec.restoreFrom !== undefined;
+  return isAsked && spec.storage.adoptClusterId === '';
+}

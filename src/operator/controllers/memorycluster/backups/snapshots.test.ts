@@ -1,0 +1,303 @@
+/** What a cluster backs up by itself: every night, for so many days, and before it is deleted. */
+import { expect, test } from 'vitest';
+import type { SnapshotFacts, Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  CLUSTER_ID,
+  news,
+  reasonOf,
+  running,
+  serving,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const SPEC = {
+  backups: { volumeClaim: { name: 'backups' } },
+  snapshotRetentionLimit: 3,
+  snapshotWindow: '03:00-04:00',
+};
+const NIGHT = '2026-01-10T03:10:00.000Z';
+const DAY = '2026-01-10T12:00:00.000Z';
+
+function snapshot(createdAt: string, phase: string, more: Partial<SnapshotFacts> = {}) {
+  const name = `s-${createdAt}`;
+  const message = phase === 'failed' ? 'the disk is full' : '';
+  const reason = phase === 'failed' ? 'Failed' : '';
+  const facts = { name, uid: 'u', source: 'automated', clusterId: CLUSTER_ID, message } as const;
+  const read = { verify: false, verifiedAt: '', verdict: { reason: 'NotAsked', message: '' } };
+  const rest = { copyOf: '', isCut: false, completedAt: '' };
+  return { ...facts, ...read, ...rest, reason, phase, createdAt, ...more };
+}
+
+function at(now: string, snapshots: readonly SnapshotFacts[], spec: object = {}): Plan {
+  return plan({ ...serving({ spec: { ...SPEC, ...spec } }), snapshots }, now);
+}
+
+function health({ status }: Plan): string {
+  const found = status.conditions.find(({ type }) => type === 'BackupHealthy');
+  return `${found?.status} ${found?.reason}`;
+}
+
+test('in its window a cluster makes one snapshot of itself, which outlives it', () => {
+  const planned = at(NIGHT, []);
+  expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110']);
+  const made = planned.actions.find(({ type }) => type === 'create');
+  expect(made).toMatchObject({
+    manifest: {
+      metadata: { labels: { 'holdfast.dev/source': 'automated' } },
+      spec: { clusterName: 'shop', deletionPolicy: 'Delete' },
+    },
+  });
+  expect(made).not.toHaveProperty('manifest.metadata.ownerReferences');
+  expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')]))).toEqual([]);
+  expect(news(at(DAY, []))).toEqual([]);
+  expect(news(at(NIGHT, [], { snapshotRetentionLimit: 0 }))).toEqual([]);
+});
+
+test('a nightly snapshot gets another name if an earlier cluster has used its name', () => {
+  const earlier = snapshot(NIGHT, 'available', { name: 'shop-auto-20260110', clusterId: 'other' });
+  expect(news(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
+});
+
+test('one that failed is tried again after a while, three times in a window', () => {
+  const failed = (minute: number) => snapshot(`2026-01-10T03:0${minute}:00Z`, 'failed');
+  expect(news(at(NIGHT, [failed(5)]))).toEqual([]);
+  expect(news(at(NIGHT, [failed(0)]))).toEqual(['create Snapshot shop-auto-20260110-2']);
+  expect(news(at(NIGHT, [failed(0), failed(0), failed(0)]))).toEqual([]);
+});
+
+test('old ones go, but not the newest good one, nor any that somebody else has made', () => {
+  const old = ['2026-01-01', '2026-01-02', '2026-01-03'].map((day) => `${day}T03:00:00Z`);
+  const good = old.map((time) => snapshot(time, 'available'));
+  const others = [
+    snapshot(old[0], 'available', { source: 'manual', clusterId: '' }),
+    snapshot(old[0], 'available', { clusterId: 'an earlier one' }),
+    snapshot(old[0], 'available', { source: 'final' }),
+  ];
+  const failed = snapshot('2026-01-04T03:00:00Z', 'failed');
+  expect(news(at(DAY, [...others, ...good, failed]))).toEqual([
+    `delete-snapshot s-${failed.createdAt}`,
+    `delete-snapshot s-${old[1]}`,
+    `delete-snapshot s-${old[0]}`,
+  ]);
+  expect(news(at(DAY, [snapshot('2026-01-08T03:00:00Z', 'available'), good[0]]))).toEqual([
+    `delete-snapshot s-${old[0]}`,
+  ]);
+});
+
+test.each([
+  ['when none is asked for', [], { snapshotRetentionLimit: 0 }, 'Unknown NotConfigured'],
+  ['without a place', [], { backups: {} }, 'False NoPlace'],
+  ['before the first', [], {}, 'Unknown NotYet'],
+  ['after a good one', [snapshot('2026-01-10T03:00:00Z', 'available')], {}, 'True Succeeding'],
+  ['after a bad one', [snapshot('2026-01-10T03:00:00Z', 'failed')], {}, 'False LastFailed'],
+  ['after two days', [snapshot('2026-01-08T03:00:00Z', 'available')], {}, 'False Overdue'],
+])('its health %s', (_, snapshots, spec, expected) => {
+  expect(health(at(DAY, snapshots, spec))).toBe(expected);
+});
+
+const FAR = { backupCopies: { s3: { bucket: 'far-away' } } };
+const GOOD = snapshot('2026-01-10T03:00:00Z', 'available', { name: 'shop-auto-20260110' });
+
+function copy(createdAt: string, phase: string, copyOf = GOOD.name): SnapshotFacts {
+  return snapshot(createdAt, phase, { name: `copy-${createdAt}`, copyOf });
+}
+
+test('each automatic snapshot is copied when it is complete, where that is asked for', () => {
+  expect(news(at(DAY, [GOOD]))).toEqual([]);
+  const planned = at(DAY, [GOOD], FAR);
+  expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110-copy']);
+  expect(planned.actions.find(({ type }) => type === 'create')).toMatchObject({
+    manifest: {
+      metadata: { labels: { 'holdfast.dev/source': 'automated' } },
+      spec: {
+        copyOf: 'shop-auto-20260110',
+        backups: { s3: { bucket: 'far-away' } },
+        deletionPolicy: 'Delete',
+      },
+    },
+  });
+  const young = '2026-01-10T11:55:00Z';
+  const failed = copy('2026-01-10T11:00:00Z', 'failed');
+  expect(news(at(DAY, [GOOD, copy(young, 'creating')], FAR))).toEqual([]);
+  expect(news(at(DAY, [GOOD, copy(young, 'failed')], FAR))).toEqual([]);
+  expect(news(at(DAY, [GOOD, failed], FAR))).toEqual(['create Snapshot shop-auto-20260110-copy-2']);
+  expect(news(at(DAY, [GOOD, failed, failed, failed], FAR))).toEqual([]);
+  expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')], FAR))).toEqual([]);
+});
+
+test('copies go as the automatic snapshots do, and none while it is copied', () => {
+  const days = ['2026-01-03', '2026-01-02', '2026-01-01'].map((day) => `${day}T03:00:00Z`);
+  const originals = days.map((time) => snapshot(time, 'available'));
+  const copies = days.map((time) => copy(time, 'available', `s-${time}`));
+  expect(news(at(DAY, [...originals, ...copies]))).toEqual([
+    `delete-snapshot s-${days[1]}`,
+    `delete-snapshot s-${days[2]}`,
+    `delete-snapshot copy-${days[1]}`,
+    `delete-snapshot copy-${days[2]}`,
+  ]);
+  const byHand = snapshot(DAY, 'creating', { source: 'manual', copyOf: `s-${days[2]}` });
+  expect(news(at(DAY, [...originals, byHand]))).toEqual([`delete-snapshot s-${days[1]}`]);
+});
+
+const WEEKLY = { snapshotVerifyDays: 7 };
+
+test('the newest automatic snapshot is read back when that was not done for so many days', () => {
+  const read = (verifiedAt: string) =>
+    snapshot('2026-01-03T03:00:00Z', 'available', { name: 'old', verify: true, verifiedAt });
+  const asked = [`verify-snapshot ${GOOD.name}`];
+  expect(news(at(DAY, [GOOD]))).toEqual([]);
+  expect(news(at(DAY, [GOOD], WEEKLY))).toEqual(asked);
+  expect(news(at(DAY, [GOOD, read('2026-01-03T12:00:00Z')], WEEKLY))).toEqual(
+    expect.not.arrayContaining(asked),
+  );
+  expect(news(at(DAY, [GOOD, read('2026-01-03T11:59:59Z')], WEEKLY))).toEqual(
+    expect.arrayContaining(asked),
+  );
+  expect(news(at(DAY, [{ ...GOOD, verify: true }], WEEKLY))).toEqual([]);
+  expect(news(at(DAY, [snapshot(DAY, 'creating')], WEEKLY))).toEqual([]);
+});
+
+test('when the newest cannot be read back the one before it stays, too', () => {
+  const verdict = { reason: 'NotWhole', message: 'block 7 is damaged' };
+  const days = ['2026-01-04', '2026-01-03', '2026-01-02'].map((day) => `${day}T03:00:00Z`);
+  const [bad, good, old] = days.map((time) => snapshot(time, 'available'));
+  const planned = at(DAY, [{ ...bad, verify: true, verdict }, good, old]);
+  expect(news(planned)).toEqual([`delete-snapshot ${old.name}`]);
+});
+
+test.each([
+  [
+    'could not be read back',
+    [{ ...GOOD, verdict: { reason: 'NotWhole', message: 'block 7 is damaged' } }],
+    'NotWhole',
+    'shop-auto-20260110 could not be read back: block 7 is damaged',
+  ],
+  [
+    'could not be copied',
+    [GOOD, copy('2026-01-10T03:05:00Z', 'failed')],
+    'CopyFailed',
+    'copy-2026-01-10T03:05:00Z: the disk is full',
+  ],
+  [
+    'waits to be copied for a day',
+    [GOOD, copy('2026-01-09T03:05:00Z', 'pending')],
+    'CopyFailed',
+    'copy-2026-01-09T03:05:00Z: ',
+  ],
+])('a snapshot that %s is told by the cluster', (_, snapshots, reason, message) => {
+  const { status } = at(DAY, snapshots, FAR);
+  const found = status.conditions.find(({ type }) => type === 'BackupHealthy');
+  expect(found).toMatchObject({ status: 'False', reason, message });
+});
+
+test('copies and reading back without automatic snapshots are named as of no effect', () => {
+  const { status } = at(DAY, [], { ...FAR, ...WEEKLY, snapshotRetentionLimit: 0 });
+  expect(status.inactiveFields).toEqual(['backupCopies', 'snapshotVerifyDays']);
+});
+
+const FINALIZER = 'holdfast.dev/final-snapshot';
+const LAST = { finalSnapshotName: 'goodbye', backups: SPEC.backups };
+
+function deleted(observed: Observed, snapshots: readonly SnapshotFacts[] = []): Observed {
+  const metadata = { ...observed.object.metadata, deletionTimestamp: DAY, finalizers: [FINALIZER] };
+  return { ...observed, snapshots, object: { ...observed.object, metadata } };
+}
+
+function goodbye(phase: string, more: Partial<SnapshotFacts> = {}): SnapshotFacts {
+  return snapshot(DAY, phase, { name: 'goodbye', source: 'final', ...more });
+}
+
+test('a cluster with a finalSnapshotName is held, and not when the name is taken out', () => {
+  const observed = serving({ spec: LAST });
+  expect(plan(observed, DAY).finalizers).toEqual([FINALIZER]);
+  const { object } = observed;
+  const metadata = { ...object.metadata, finalizers: ['other', FINALIZER] };
+  expect(plan({ ...observed, object: { ...object, metadata } }, DAY).finalizers).toBeNull();
+  const without = { ...serving(), object: { ...object, metadata } };
+  expect(plan(without, DAY).finalizers).toEqual(['other']);
+});
+
+test('when it is deleted it lives on until its last snapshot is complete', () => {
+  const observed = serving({ spec: LAST });
+  const first = plan(deleted(observed), DAY);
+  expect(first).toMatchObject({ finalizers: null, status: { phase: 'snapshotting' } });
+  expect(news(first)).toContain('create Snapshot goodbye');
+  const making = plan(deleted(observed, [goodbye('creating')]), DAY);
+  expect(making).toMatchObject({ finalizers: null, status: { phase: 'snapshotting' } });
+  expect(making.actions.length).toBeGreaterThan(0);
+  const done = plan(deleted(observed, [goodbye('available')]), DAY);
+  expect(done).toMatchObject({ finalizers: [], actions: [], status: { phase: 'deleting' } });
+});
+
+test.each([
+  ['failed', goodbye('failed'), 'goodbye: the disk is full'],
+  [
+    'is of somebody else',
+    goodbye('available', { source: 'manual' }),
+    'change spec.finalSnapshotName',
+  ],
+  ['predates the deletion', goodbye('available', { createdAt: NIGHT }), 'already exists'],
+  ['is of a predecessor', goodbye('available', { clusterUid: 'uid-earlier' }), 'already exists'],
+  ['is of another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
+  ['is a copy', goodbye('available', { copyOf: 'monday' }), 'already exists'],
+])('a last snapshot that %s is said, and holds the cluster', (_, found, words) => {
+  const planned = plan(deleted(serving({ spec: LAST }), [found]), DAY);
+  expect(planned.finalizers).toBeNull();
+  const stalled = planned.status.conditions.find(({ type }) => type === 'Stalled');
+  expect(stalled).toMatchObject({ reason: 'FinalSnapshotMissing' });
+  expect(stalled?.message).toContain(words);
+});
+
+test('without a place for backups there is none, and the cluster says so before it is deleted', () => {
+  const observed = serving({ spec: { finalSnapshotName: 'goodbye' } });
+  const planned = plan(observed, DAY);
+  expect(planned).toMatchObject({
+    finalizers: null,
+    status: { inactiveFields: ['finalSnapshotName'] },
+  });
+  expect(plan(deleted(observed), DAY).finalizers).toEqual([]);
+});
+
+test('neither a cluster without data nor a namespace that is deleted waits for a last snapshot', () => {
+  expect(plan(deleted(running({ spec: LAST })), DAY).finalizers).toEqual([]);
+  const message = 'snapshots "goodbye" is forbidden: namespace app is being terminated';
+  const refused = { reason: 'Refused', object: 'Snapshot/goodbye', message } as const;
+  const going = { ...deleted(serving({ spec: LAST })), obstacles: [refused] };
+  expect(plan(going, DAY).finalizers).toEqual([]);
+  const begun = goodbye('pending', { reason: 'Refused', message });
+  expect(plan(deleted(serving({ spec: LAST }), [begun]), DAY).finalizers).toEqual([]);
+});
+
+test('the final snapshot is not skipped for an invalid spec, or while a shard has no record', () => {
+  const observed = serving({ spec: { ...LAST, numShards: 2 } });
+  const invalid = { ...observed, cluster: { ok: false, errors: [] } } as const;
+  const growing = { ...observed, records: new Map([...observed.records].slice(0, 1)) };
+  const collected = { ...observed, previous: plan(observed, DAY).status, records: new Map() };
+  for (const one of [invalid, growing, collected]) {
+    expect(plan(deleted(one), DAY).finalizers).toBeNull();
+  }
+});
+
+test('a protected cluster that is deleted keeps running, and takes its final snapshot once released', () => {
+  const observed = serving({ spec: { ...LAST, deletionProtection: true } });
+  const finalizers = ['holdfast.dev/deletion-protection', FINALIZER];
+  expect(plan(observed, DAY).finalizers).toEqual(finalizers);
+  const metadata = { ...observed.object.metadata, deletionTimestamp: DAY, finalizers };
+  const gone = (one: Observed): Observed => ({ ...one, object: { ...one.object, metadata } });
+  const held = plan(gone(observed), DAY);
+  expect(held).toMatchObject({ finalizers: null, status: { phase: 'available' } });
+  expect(reasonOf(held.status, 'Stalled')).toBe('DeletionProtected');
+  expect(news(held)).toEqual([]);
+  expect(news(plan(gone(serving({ spec: LAST })), DAY))).toEqual(['create Snapshot goodbye']);
+  expect(plan(gone(serving()), DAY).finalizers).toEqual([]);
+});
+
+test('deletion protection without the admission policy is reported', () => {
+  const observed = serving({ spec: { deletionProtection: true } });
+  expect(reasonOf(plan(observed, DAY).status, 'ProtectionIncomplete')).toBe('');
+  const operator = { ...observed.operator, hasAdmissionPolicy: false };
+  const { status, events } = plan({ ...observed, operator }, DAY);
+  expect(reasonOf(status, 'ProtectionIncomplete')).toBe('NoAdmissionPolicy');
+  expect(events).toContainEqual(expect.objectContaining({ reason: 'NoAdmissionPolicy' }));
+});

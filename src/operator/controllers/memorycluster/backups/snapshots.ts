@@ -1,0 +1,201 @@
+/**
+ * The automatic Snapshots of a cluster: one in each snapshotWindow, kept for snapshotRetentionLimit days, and its copy
+ * in another location. Retention never deletes a manual Snapshot, one of an earlier cluster of the same name, or the
+ * newest good one. Pure.
+ */
+import { isPlace } from '#api/backups.ts';
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
+import { API_VERSION } from '#api/kinds.ts';
+import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#api/names.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+
+const DAY_MS = 86_400_000;
+/** In one window, when they fail. */
+const MOST_TRIES = 3;
+const BETWEEN_TRIES_MS = 600_000;
+/** After a window in which none was made. */
+const OVERDUE_MS = 2 * DAY_MS;
+
+/** @param now RFC 3339 */
+export function automaticSnapshots(view: ClusterView, now: string): readonly Action[] {
+  const { snapshotRetentionLimit: days, backups } = view.context.spec;
+  if (days === 0 || view.clusterId === '') return [];
+  const { originals, copies } = automatic(view);
+  const isCopied = new Set(
+    view.observed.snapshots.filter(({ phase }) => phase === 'creating').map(({ copyOf }) => copyOf),
+  );
+  const old = [...expired(originals, days, now), ...expired(copies, days, now)].filter(
+    ({ name }) => !isCopied.has(name),
+  );
+  return [
+    ...old.map(({ name, uid }): Action => ({ type: 'delete-snapshot', name, uid })),
+    ...(isPlace(backups) ? tonight(view, originals, now) : []),
+    ...copying(view, now),
+    ...readingBack(view, now),
+  ];
+}
+
+/** The backup of the window that is open. */
+function tonight(view: ClusterView, own: readonly SnapshotFacts[], now: string): readonly Action[] {
+  const { context, shards } = view;
+  const { openedAtMs, isOpen } = lastOpening(windowOf(context), now);
+  if (!isOpen || !shards.every(({ serves }) => serves)) return [];
+  const tries = own.filter(({ createdAt }) => Date.parse(createdAt) >= openedAtMs);
+  if (!isDue(tries, now)) return [];
+  const day = new Date(openedAtMs).toISOString().slice(0, 10).replaceAll('-', '');
+  const name = freeName(view, `${context.name}-auto-${day}`, tries);
+  const spec = { clusterName: context.name, deletionPolicy: 'Delete' };
+  return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
+}
+
+/** A copy of the newest backup, where copies are asked for; so each night's is copied when it is complete. */
+function copying(view: ClusterView, now: string): readonly Action[] {
+  const { backupCopies: backups } = view.context.spec;
+  const { originals, copies } = automatic(view);
+  const newest = originals.find(isGood);
+  if (!isPlace(backups) || newest === undefined) return [];
+  const tries = copies.filter(({ copyOf }) => copyOf === newest.name);
+  if (!isDue(tries, now)) return [];
+  const name = freeName(view, `${newest.name}-copy`, tries);
+  const spec = { copyOf: newest.name, backups, deletionPolicy: 'Delete' };
+  return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
+}
+
+/** Has the newest backup read back when none was found whole for so long. */
+function readingBack(view: ClusterView, now: string): readonly Action[] {
+  const { snapshotVerifyDays: days } = view.context.spec;
+  const { originals } = automatic(view);
+  const newest = originals.find(({ phase }) => phase === 'available');
+  if (days === 0 || newest === undefined || newest.verify) return [];
+  const isRecent = originals.some(
+    ({ verifiedAt }) => Date.parse(now) - Date.parse(verifiedAt) <= days * DAY_MS,
+  );
+  return isRecent ? [] : [{ type: 'verify-snapshot', name: newest.name, uid: newest.uid }];
+}
+
+/** @param tries of the same thing, the newest first */
+function isDue(tries: readonly SnapshotFacts[], now: string): boolean {
+  const [last] = tries;
+  if (last === undefined) return true;
+  const restedMs = Date.parse(now) - Date.parse(last.createdAt);
+  return last.phase === 'failed' && tries.length < MOST_TRIES && restedMs >= BETWEEN_TRIES_MS;
+}
+
+/** The name of the next attempt. Skips names that other Snapshots have, such as those of an earlier cluster. */
+function freeName(
+  { observed }: ClusterView,
+  base: string,
+  tries: readonly SnapshotFacts[],
+): string {
+  for (let number = tries.length + 1; ; number++) {
+    const name = number === 1 ? base : `${base}-${number}`;
+    if (!observed.snapshots.some((one) => one.name === name)) return name;
+  }
+}
+
+function windowOf({ spec, uid }: ClusterContext): string {
+  return spec.snapshotWindow || dailyWindowFor(uid);
+}
+
+/** Those of this very cluster, the newest first. */
+function automatic({ observed, clusterId }: ClusterView): {
+  readonly originals: readonly SnapshotFacts[];
+  readonly copies: readonly SnapshotFacts[];
+} {
+  const own = observed.snapshots
+    .filter((one) => one.source === 'automated' && one.clusterId === clusterId)
+    .toSorted((one, other) => Date.parse(other.createdAt) - Date.parse(one.createdAt));
+  const { originals = [], copies = [] } = Object.groupBy(own, ({ copyOf }) =>
+    copyOf === '' ? 'originals' : 'copies',
+  );
+  return { originals, copies };
+}
+
+function isGood({ phase, verdict }: SnapshotFacts): boolean {
+  return phase === 'available' && verdict.reason !== 'NotWhole';
+}
+
+function expired(
+  own: readonly SnapshotFacts[],
+  days: number,
+  now: string,
+): readonly SnapshotFacts[] {
+  // One that could not be read back may be whole all the same: the store did not answer, say.
+  const kept = [own.find(isGood), own.find(({ phase }) => phase === 'available')];
+  return own.filter((one) => {
+    const isOver = one.phase === 'available' || one.phase === 'failed';
+    const ageMs = Date.parse(now) - Date.parse(one.createdAt);
+    return isOver && !kept.includes(one) && ageMs > days * DAY_MS;
+  });
+}
+
+/** It has no owner: a backup outlives its cluster. */
+export function snapshotOf(
+  { context, clusterId }: ClusterView,
+  name: string,
+  source: 'automated' | 'final',
+  spec: object,
+): Manifest {
+  return {
+    apiVersion: API_VERSION,
+    kind: 'Snapshot',
+    metadata: {
+      name,
+      namespace: context.namespace,
+      labels: { [LABELS.managedBy]: OPERATOR_NAME, [LABELS.source]: source },
+      annotations: { [ANNOTATIONS.clusterId]: clusterId, [ANNOTATIONS.clusterUid]: context.uid },
+    },
+    spec,
+  };
+}
+
+type Health = Omit<
+  Extract<ConditionIntent<typeof CLUSTER_CONDITIONS>, { readonly type: 'BackupHealthy' }>,
+  'type'
+>;
+
+/** @param now RFC 3339 */
+export function backupHealth(view: ClusterView, now: string): Health {
+  const { snapshotRetentionLimit, backups, backupCopies } = view.context.spec;
+  if (snapshotRetentionLimit === 0) {
+    const message = 'no automatic snapshots are asked for';
+    return { status: 'Unknown', reason: 'NotConfigured', message };
+  }
+  if (!isPlace(backups)) {
+    const message =
+      'automatic snapshots are asked for, and spec.backups does not say where they lie';
+    return { status: 'False', reason: 'NoPlace', message };
+  }
+  const { originals, copies } = automatic(view);
+  const isOver = ({ phase }: SnapshotFacts): boolean => phase === 'available' || phase === 'failed';
+  const last = originals.find(isOver);
+  if (last === undefined) {
+    const message = `the first automatic snapshot is made in the window ${windowOf(view.context)}`;
+    return { status: 'Unknown', reason: 'NotYet', message };
+  }
+  if (last.phase === 'failed') {
+    return { status: 'False', reason: 'LastFailed', message: `${last.name}: ${last.message}` };
+  }
+  if (Date.parse(now) - Date.parse(last.createdAt) > OVERDUE_MS) {
+    const message = `the last automatic snapshot is ${last.name}: none was made since`;
+    return { status: 'False', reason: 'Overdue', message };
+  }
+  const read = originals.find(({ verdict }) => ['Whole', 'NotWhole'].includes(verdict.reason));
+  if (read?.verdict.reason === 'NotWhole') {
+    const message = `${read.name} could not be read back: ${read.verdict.message}`;
+    return { status: 'False', reason: 'NotWhole', message };
+  }
+  const copy = (isPlace(backupCopies) ? copies : []).find(
+    (one) => isOver(one) || Date.parse(now) - Date.parse(one.createdAt) > DAY_MS,
+  );
+  if (copy !== undefined && copy.phase !== 'available') {
+    const message = `${copy.name}: ${copy.message}`;
+    return { status: 'False', reason: 'CopyFailed', message };
+  }
+  const message = 'the last automatic snapshot is complete';
+  return { status: 'True', reason: 'Succeeding', message };
+}

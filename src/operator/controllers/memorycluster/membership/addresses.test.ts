@@ -1,0 +1,135 @@
+import { expect, test } from 'vitest';
+import type { PeerHint } from '#admin-client/wire.ts';
+import type { MemberStatus } from '#admin-client/wire.ts';
+import { whyHidden } from './addresses.ts';
+import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  inShort,
+  NOW,
+  serving,
+  withApplied,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const HOST = 'shop-0001-002.app.svc.cluster.local';
+const FIRST = 'apply Service shop-0001-001';
+const SECOND = 'apply Service shop-0001-002';
+
+/** Every member says so of itself. */
+function withAll(observed: Observed, status: Partial<MemberStatus>): Observed {
+  return [...observed.members.keys()].reduce(
+    (sum, name) => withMember(sum, changed(sum, name, status)),
+    observed,
+  );
+}
+
+/** Members that can tell clients of a Service, and show the certificate that is in the Secret. */
+function able(spec: object = {}): Observed {
+  const observed = serving({ spec });
+  const clientNotAfter = observed.certificates.shown?.notAfter ?? '';
+  return withAll(observed, {
+    clientHost: 'the pod',
+    certificates: { clientNotAfter, peerNotAfter: '' },
+  });
+}
+
+function memberServices(observed: Observed): readonly string[] {
+  return inShort(plan(observed, NOW)).filter((line) => /Service shop-\d/.test(line));
+}
+
+/** What members are told of shop-0001-002. */
+function hint(observed: Observed): PeerHint | undefined {
+  const told = plan(observed, NOW).actions.find((action) => action.type === 'put-peers');
+  return told?.type === 'put-peers'
+    ? told.peers.find(({ name }) => name === 'shop-0001-002')
+    : undefined;
+}
+
+test('each data member gets a Service; clients are told of it when it is there', () => {
+  const before = able();
+  expect(memberServices(before)).toEqual([FIRST, SECOND]);
+  expect(hint(before)?.clientHost).toBeUndefined();
+  const after = withApplied(before, plan(before, NOW).actions);
+  expect(hint(after)).toMatchObject({
+    host: 'shop-0001-002-0.shop-nodes.app.svc.cluster.local',
+    clientHost: HOST,
+  });
+});
+
+test('members of the version before keep the names of their pods', () => {
+  expect(memberServices(serving())).toEqual([]);
+});
+
+test('a member gets its Service only when it shows clients the certificate that names it', () => {
+  const observed = able();
+  const certificates = { clientNotAfter: '2026-01-02T00:00:00.000Z', peerNotAfter: '' };
+  const late = withMember(observed, changed(observed, 'shop-0001-002', { certificates }));
+  expect(memberServices(late)).toEqual([FIRST]);
+  const shown = { namesMembers: false, notAfter: certificates.clientNotAfter };
+  const other = { ...late, certificates: { ...late.certificates, shown } };
+  expect(memberServices(other)).toEqual([]);
+});
+
+test('a certificate that is renewed takes no address away; one without the names does', () => {
+  const observed = able();
+  const there = withApplied(observed, plan(observed, NOW).actions);
+  const showing = (namesMembers: boolean): Observed => {
+    const shown = { namesMembers, notAfter: '2027-01-01T00:00:00.000Z' };
+    return { ...there, certificates: { ...there.certificates, shown } };
+  };
+  expect(hint(showing(true))?.clientHost).toBe(HOST);
+  expect(hint(showing(false))?.clientHost).toBeUndefined();
+});
+
+test('without TLS a member needs no certificate for its Service', () => {
+  const observed = able({ tlsEnabled: false });
+  const bare = { ...observed, certificates: { ...observed.certificates, shown: null } };
+  expect(memberServices(bare)).toEqual([FIRST, SECOND]);
+});
+
+test("a Service of that name that is somebody else's is not told to clients", () => {
+  const observed = able();
+  const there = withApplied(observed, plan(observed, NOW).actions);
+  const key = 'Service/shop-0001-002';
+  const theirs = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'shop-0001-002' } };
+  const taken = { ...there, live: new Map(there.live).set(key, theirs) };
+  expect(hint(taken)?.clientHost).toBeUndefined();
+});
+
+test('a member is told where the pods of all shards are; nobody is told again when one moves', () => {
+  const observed = serving({ spec: { numShards: 2 } });
+  const told = (peersHash: string, ip: string) => {
+    const known = [...observed.members.values()].reduce(
+      (sum, facts) =>
+        withMember(sum, { ...facts, pod: facts.pod && { ...facts.pod, ip }, peersHash }),
+      observed,
+    );
+    return plan(known, NOW).actions.flatMap((action) =>
+      action.type === 'put-peers' ? [action] : [],
+    );
+  };
+  const news = told('', '10.0.0.1').find(({ member }) => member === 'shop-0002-001');
+  expect(news?.peers).toHaveLength(6);
+  expect(news?.peers.filter(({ address }) => address !== '10.0.0.1')).toEqual([]);
+  expect(told(news?.hash ?? '', '10.0.0.9')).toEqual([]);
+});
+
+test('a shard that was added is given slots when clients find it', () => {
+  const observed = serving();
+  const why = (secondsReady: number, status: Partial<MemberStatus>): string | undefined => {
+    const { pod, ...facts } = changed(observed, 'shop-0001-001', status);
+    const readySince = new Date(Date.parse(NOW) - secondsReady * 1000).toISOString();
+    const seen = withMember(observed, { ...facts, pod: pod && { ...pod, readySince } });
+    const view = viewCluster(seen, NOW);
+    return view === null ? undefined : whyHidden(view, view.shards, NOW);
+  };
+  const clientHost = 'shop-0001-001.app.svc.cluster.local';
+  expect(why(1, { slots: [], clientHost })).toContain('until clients find shop-0001-001');
+  expect(why(5, { slots: [], clientHost })).toBe('');
+  expect(why(5, { slots: [] })).toContain('until clients find');
+  expect(why(40, { slots: [] })).toBe('');
+  expect(why(1, {})).toBe('');
+});

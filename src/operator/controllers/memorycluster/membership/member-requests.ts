@@ -1,0 +1,106 @@
+/** What members are told: their shard's record, where the others are, settings. Pure. */
+import { effectiveParameters } from '#node/config/parameters.ts';
+import type { PeerHint, Settings } from '#admin-client/wire.ts';
+import { identityConfigMap } from '#operator/resources/secrets.ts';
+import type { Json } from '#api/object.ts';
+import { memberHost, PEER_PORT } from '#api/names.ts';
+import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { clientHostOf } from './addresses.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+
+export function formationActions(view: ClusterView): readonly Action[] {
+  if (view.clusterId === '') return [];
+  return view.shards.flatMap(({ name, formation }): Action[] => {
+    if (formation.step === 'record') {
+      const record = formation.record as unknown as Json;
+      const isAdopted = view.context.spec.storage.adoptClusterId === view.clusterId;
+      const manifest = identityConfigMap(view.context, name, record, isAdopted);
+      return [{ type: 'create', manifest }];
+    }
+    if (formation.step !== 'bootstrap') return [];
+    const { members, record } = formation;
+    return members.map((member) => ({ type: 'bootstrap', member, record }));
+  });
+}
+
+/** Where everyone is, told to whoever answers and has not been told. Hints only. */
+export function peerActions(view: ClusterView): readonly Action[] {
+  const { observed, context, shards } = view;
+  const ids = new Map<string, string>();
+  for (const shard of shards) {
+    const known = observed.previous?.shards.find(({ name }) => name === shard.name)?.members ?? [];
+    for (const { name, memberId = '' } of known) ids.set(name, memberId);
+    for (const voter of observed.records.get(shard.name)?.voters ?? [])
+      ids.set(voter.name, voter.memberId);
+  }
+  const peers = view.members.map((member): PeerHint => {
+    const memberId =
+      observed.members.get(member.name)?.status?.memberId ?? ids.get(member.name) ?? '';
+    const clientHost = clientHostOf(view, member);
+    return {
+      name: member.name,
+      shard: member.shard,
+      ...(memberId === '' ? {} : { memberId }),
+      kind: member.kind,
+      host: memberHost(context, member.name),
+      peerPort: PEER_PORT,
+      clientPort: context.spec.port,
+      ...(clientHost === undefined ? {} : { clientHost }),
+    };
+  });
+  const hash = JSON.stringify(peers);
+  const news = view.members.filter(({ name }) => {
+    const facts = observed.members.get(name);
+    return facts !== undefined && facts.status !== null && facts.peersHash !== hash;
+  });
+  if (news.length === 0) return [];
+  const found = peers.map((peer) => {
+    const address = addressOf(view, peer.name);
+    return address === '' ? peer : { ...peer, address };
+  });
+  return news.map(({ name }): Action => ({ type: 'put-peers', member: name, hash, peers: found }));
+}
+
+/**
+ * Where the pod of a member is, '' when unknown. For half a minute DNS leads to where it was, or still says that there
+ * is no such name: members that are made at once would not find each other. Who has one address too few is dialled by
+ * the member that has a new one, which is told of all others, so nobody is told again for this.
+ */
+function addressOf({ observed }: ClusterView, member: string): string {
+  const pod = observed.members.get(member)?.pod ?? null;
+  return pod === null || pod.deleting ? '' : pod.ip;
+}
+
+export interface SettingsPlan {
+  readonly actions: readonly Action[];
+  readonly settings: Settings;
+  /** The least revision over the data members of shards that are formed; 0 before. */
+  readonly applied: number;
+}
+
+export function planSettings(view: ClusterView): SettingsPlan {
+  const { observed, shards } = view;
+  const { settings, changed } = settingsFor(
+    observed.acl,
+    effectiveParameters(view.context.spec.parameters),
+    observed.settings,
+    shards,
+  );
+  // Who does not vote yet serves nobody.
+  const data = view.settled.flatMap(({ present }) => present.filter(({ kind }) => kind === 'data'));
+  const before = observed.previous?.acl?.appliedRevision ?? 0;
+  const revisions = data.map(
+    // Of a member that cannot be asked it is known what it had; it cannot have become less.
+    ({ name }) => observed.members.get(name)?.status?.settingsRevision ?? before,
+  );
+  // A shard may go on with a log member alone.
+  const applied = revisions.length === 0 ? before : Math.min(...revisions);
+  if (changed) return { actions: [{ type: 'store-settings', settings }], settings, applied };
+  const actions = shards.flatMap(({ record, primary }): Action[] =>
+    primary === undefined || record === undefined || !lacksSettings(primary.status, settings)
+      ? []
+      : [{ type: 'put-settings', member: primary.name, settings }],
+  );
+  return { actions, settings, applied };
+}

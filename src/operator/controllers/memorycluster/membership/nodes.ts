@@ -1,0 +1,65 @@
+/**
+ * The nodes, by name, as far as they decide where members go. They are not watched (their heartbeats would be most
+ * of the traffic) but read now and then. Where the operator may not read them, zones are unknown.
+ */
+import type { KubeClient } from '#kube/client.ts';
+import { ApiError } from '#kube/errors.ts';
+import { fieldAt, listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
+
+const ZONE = 'topology.kubernetes.io/zone';
+const FRESH_MS = 60_000;
+/** For whoever chooses zones for good. Those who ask at about one time share a reading. */
+const JUST_NOW_MS = 1000;
+/** A node has some 10 KB, most of it the images that are there: only so many are in memory at a time. */
+const PAGE = 100;
+
+export class NodeReader {
+  readonly #client: Pick<KubeClient, 'pages'>;
+  #nodes: ReadonlyMap<string, NodeFacts> = new Map();
+  #readAtMs = Number.NEGATIVE_INFINITY;
+  #reading: Promise<ReadonlyMap<string, NodeFacts>> | null = null;
+
+  constructor(client: Pick<KubeClient, 'pages'>) {
+    this.#client = client;
+  }
+
+  /** By name, at most a minute old; a second for who `chooses` zones, which a node that has just come must be among. */
+  async read(chooses = false): Promise<ReadonlyMap<string, NodeFacts>> {
+    const ageMs = performance.now() - this.#readAtMs;
+    if (ageMs < (chooses ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;
+    this.#reading ??= this.#list().finally(() => {
+      this.#reading = null;
+    });
+    return this.#reading;
+  }
+
+  async #list(): Promise<ReadonlyMap<string, NodeFacts>> {
+    const nodes = new Map<string, NodeFacts>();
+    try {
+      for await (const { items } of this.#client.pages('Node', '', { limit: PAGE })) {
+        for (const node of items) nodes.set(node.metadata.name, factsOf(node));
+      }
+      this.#nodes = nodes;
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.status !== 403) throw error;
+    }
+    this.#readAtMs = performance.now();
+    return this.#nodes;
+  }
+}
+
+function factsOf(node: KubeObject): NodeFacts {
+  const { labels = {} } = node.metadata;
+  return {
+    zone: labels[ZONE] ?? '',
+    labels,
+    taints: listAt(node, 'spec', 'taints').map((taint) => ({
+      key: stringAt(taint, 'key'),
+      value: stringAt(taint, 'value'),
+      effect: stringAt(taint, 'effect'),
+    })),
+    unschedulable: fieldAt(node, 'spec', 'unschedulable') === true,
+  };
+}

@@ -1,0 +1,143 @@
+/** Where members go when zones turn out to be of no use: a volume that is somewhere stays, any other claim is free. */
+import { expect, test } from 'vitest';
+import type { KubeObject } from '#kube/object.ts';
+import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  created,
+  NOW,
+  running,
+  serving,
+  withApplied,
+  withChangedClaims,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+/** What is done about members, and in which zone each shall be. */
+function placement(observed: Observed) {
+  const { actions } = plan(observed, NOW);
+  const zones = actions.flatMap((action): [string, string][] => {
+    if (action.type !== 'apply' || action.manifest.kind !== 'PersistentVolumeClaim') return [];
+    const { name, annotations = {} } = action.manifest.metadata;
+    return [[name, annotations['holdfast.dev/zone']]];
+  });
+  const sets = actions.flatMap((action) =>
+    action.type === 'apply' && action.manifest.kind === 'StatefulSet' ? [action.manifest] : [],
+  );
+  const restarted = actions.flatMap((action) =>
+    action.type === 'restart-pod' ? [action.pod] : [],
+  );
+  return { zones: Object.fromEntries(zones), sets, restarted };
+}
+
+/** With the status of a first look, in which zoneSpread was decided. */
+function seen(observed: Observed): Observed {
+  return { ...observed, previous: plan(observed, NOW).status };
+}
+
+function withVolume(claim: KubeObject): KubeObject {
+  return { ...claim, spec: { ...(claim['spec'] as object), volumeName: 'pv-1' } };
+}
+
+const ZONES = {
+  'shop-0001-001-1': 'zone-a',
+  'shop-0001-002-1': 'zone-b',
+  'shop-0001-l01-1': 'zone-c',
+};
+
+test('a member whose volume is nowhere yet leaves a zone where nothing can run, and its pod follows', () => {
+  const base = seen(running());
+  expect(placement(base).zones).toEqual(ZONES);
+  const { cluster } = created({ spec: { topology: { zones: ['zone-a', 'zone-b', 'zone-d'] } } });
+  for (const [observed, zone] of [
+    [{ ...base, zones: ['zone-a', 'zone-b'] }, 'zone-a'],
+    [{ ...base, cluster }, 'zone-d'],
+  ] as const) {
+    const { zones, sets, restarted } = placement(observed);
+    expect(zones).toEqual({ ...ZONES, 'shop-0001-l01-1': zone });
+    expect(sets.map(({ metadata }) => metadata.name)).toEqual(['shop-0001-l01']);
+    expect(JSON.stringify(sets[0])).toContain(`"values":["${zone}"]`);
+    expect(restarted).toEqual(['shop-0001-l01-0']);
+  }
+});
+
+test('a volume stays where it is, or where it is being made; all stay when no zone is known', () => {
+  const base = seen(running());
+  const bound = withChangedClaims(base, withVolume);
+  const chosen = withChangedClaims(base, ({ metadata, ...claim }) => {
+    const annotations = { ...metadata.annotations, 'volume.kubernetes.io/selected-node': 'node-c' };
+    return { ...claim, metadata: { ...metadata, annotations } };
+  });
+  for (const observed of [
+    { ...bound, zones: ['zone-a', 'zone-b'] },
+    { ...chosen, zones: ['zone-a', 'zone-b'] },
+    { ...base, zones: [] },
+  ]) {
+    expect(placement(observed)).toEqual({ zones: ZONES, sets: [], restarted: [] });
+  }
+});
+
+test('a volume that was made in another zone than its member was given draws the member there', () => {
+  const base = seen(withChangedClaims(running(), withVolume));
+  const name = 'shop-0001-l01';
+  const look = (observed: Observed, pod: Partial<PodFacts>): Observed => {
+    const facts = changed(observed, name, {});
+    if (facts.pod === null) throw new Error(`${name} has no pod`);
+    return withMember(observed, { ...facts, pod: { ...facts.pod, ...pod } });
+  };
+  const unschedulable = '0/3 nodes are available: 1 node(s) had volume node affinity conflict';
+  const stuck = look(base, { zone: '', unschedulable });
+  const freed = placement(stuck);
+  expect(freed.zones[`${name}-1`]).toBeUndefined();
+  expect(freed.restarted).toEqual([`${name}-0`]);
+  expect(JSON.stringify(freed.sets[0])).not.toContain('nodeAffinity');
+  // bound to no zone until it is seen where it runs
+  const applied = withChangedClaims(withApplied(stuck, plan(stuck, NOW).actions), withVolume);
+  const waiting = placement(look(applied, { zone: '', unschedulable: '' }));
+  expect(waiting.zones[`${name}-1`]).toBeUndefined();
+  const found = placement(look(applied, { zone: 'zone-b', unschedulable: '' }));
+  expect(found.zones[`${name}-1`]).toBe('zone-b');
+});
+
+test.each([
+  ['Disabled', []],
+  ['Preferred', ['zone-a', 'zone-c']],
+  ['Required', ['zone-a', 'zone-b', 'zone-c']],
+] as const)(
+  'members that were made with zoneSpread %s keep it without a status, whatever zones there are by then',
+  (zoneSpread, zones) => {
+    const base = running();
+    const bare = { ...base, live: new Map(), zones };
+    const made = withChangedClaims(withApplied(bare, plan(bare, NOW).actions), withVolume);
+    const members = created().members;
+    for (const later of [[], ['zone-a', 'zone-c'], base.zones]) {
+      const observed = { ...made, members, zones: later };
+      expect(plan(observed, NOW).status.effective?.zoneSpread).toBe(zoneSpread);
+      expect(placement(observed).sets).toEqual([]);
+    }
+  },
+);
+
+test('a voter that is bound to another zone than that of its volume goes to its volume', () => {
+  const name = 'shop-0001-l01';
+  const base = withChangedClaims(serving(), (claim) => {
+    const { metadata } = withVolume(claim);
+    if (metadata.name !== `${name}-1`) return withVolume(claim);
+    const annotations = { ...metadata.annotations, 'volume.kubernetes.io/selected-node': 'node-b' };
+    return { ...withVolume(claim), metadata: { ...metadata, annotations } };
+  });
+  // It runs, so its volume can be had in both.
+  expect(placement(base)).toEqual({ zones: ZONES, sets: [], restarted: [] });
+  const { pod, ...facts } = changed(base, name, {});
+  const unschedulable = "1 node(s) didn't match PersistentVolume's node affinity";
+  const pending = pod && { ...pod, ip: '', ready: false, zone: '', unschedulable };
+  const stuck = withMember(base, { ...facts, status: null, pod: pending });
+  const { zones, sets, restarted } = placement(stuck);
+  expect(zones).toEqual({ ...ZONES, [`${name}-1`]: 'zone-b' });
+  expect(JSON.stringify(sets)).toContain('"values":["zone-b"]');
+  expect(restarted).toEqual([`${name}-0`]);
+  // Of a node that is gone nobody knows the zone.
+  const nodes = new Map([...base.nodes].filter(([node]) => node !== 'node-b'));
+  expect(placement({ ...stuck, nodes })).toEqual({ zones: ZONES, sets: [], restarted: [] });
+});

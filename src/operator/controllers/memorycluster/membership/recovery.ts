@@ -1,0 +1,70 @@
+/**
+ * `holdfast.dev/unsafe-recover: "<shard>/<member>:<last entry>@<token>"`: a person has a shard that lost its majority
+ * for good go on with one member that is left. What is to be typed stands in the condition that tells of the loss.
+ * Pure.
+ */
+import { andMore } from '#api/truncated-list.ts';
+import {
+  describeRemainder,
+  planRecovery,
+  remainderOf,
+  type RecoveryPlan,
+} from '#operator/topology/recovery.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import type { Action, CommandRun } from '#operator/controllers/memorycluster/actions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import {
+  type EndedCommand,
+  type GivenCommand,
+  newCommands,
+  RECOVER,
+  refusalText,
+} from '#operator/controllers/memorycluster/commands.ts';
+
+interface GivenRecovery {
+  readonly command: CommandRun;
+  readonly plan: RecoveryPlan;
+}
+
+function givenRecoveries(view: ClusterView): readonly GivenRecovery[] {
+  const isMeant = ({ name }: GivenCommand): boolean => name === RECOVER;
+  return newCommands(view)
+    .filter(isMeant)
+    .map(({ name, token, argument }) => ({
+      command: { name, token },
+      plan: planRecovery(argument, view.shards, view.observed.previous?.shards ?? []),
+    }));
+}
+
+export function recoveryActions(view: ClusterView): readonly Action[] {
+  return givenRecoveries(view).flatMap(({ command, plan }): Action[] =>
+    'member' in plan ? [{ type: 'recover', ...plan, command }] : [],
+  );
+}
+
+/** Orders that need nothing done any more, and what is noted of them. */
+export function endedRecoveries(view: ClusterView): readonly EndedCommand[] {
+  return givenRecoveries(view).flatMap(({ command, plan }) => {
+    if ('isDone' in plan) return [{ ...command, result: 'Done' }];
+    return 'refused' in plan ? [{ ...command, result: refusalText(plan.refused) }] : [];
+  });
+}
+
+/** What is left of shards without a majority, and what a person can do. */
+export function describeLoss(view: ClusterView, lost: readonly ShardView[]): string {
+  const { commands = [] } = view.observed.previous ?? {};
+  const used = new Set(commands.filter(({ name }) => name === RECOVER).map(({ token }) => token));
+  let token = 1;
+  while (used.has(String(token))) token++;
+  const texts = lost.map((shard) => {
+    const remainder = remainderOf(shard);
+    if (remainder === null) return `shard ${shard.name} has lost its majority`;
+    const order = (argument: string): string =>
+      `annotate the MemoryCluster with holdfast.dev/${RECOVER}=${argument}@${token}`;
+    return `shard ${shard.name} ${describeRemainder(remainder, shard.name, order)}`;
+  });
+  for (const { plan } of givenRecoveries(view)) {
+    if ('waitsFor' in plan) texts.unshift(`the order to go on waits for ${plan.waitsFor}`);
+  }
+  return andMore(texts, '; ');
+}

@@ -1,0 +1,135 @@
+/**
+ * Slots go to other shards, and shards that have none left are taken away: as actions, and in words. Who gives what,
+ * `#operator/topology/resharding.ts` decides. Pure.
+ */
+import { andMore } from '#api/truncated-list.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { ownedBy } from '#kube/apply.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import { disruptionBudgetName, identityConfigMapName, primaryServiceName } from '#api/names.ts';
+import { primaryHost } from '#operator/resources/services.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { reshardingOf } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
+import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
+
+type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
+
+export function moveActions(view: ClusterView, { holdsSlots }: RolloutPlan): readonly Action[] {
+  const { shards, resharding, context } = view;
+  if (context.spec.suspend) return [];
+  if (holdsSlots) return giveAway({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) });
+  const { toDivide } = resharding;
+  if (toDivide !== undefined) {
+    const members = shards.flatMap(({ primary }) => primary?.name ?? []);
+    return [...giveAway(view), { type: 'divide-slots', members, shards: toDivide }];
+  }
+  return giveAway(view);
+}
+
+function giveAway({ shards, resharding, context, observed }: ClusterView): readonly Action[] {
+  return shards.flatMap(({ name, primary }): readonly Action[] => {
+    const to = resharding.goals.get(name);
+    if (primary === undefined) return [];
+    if (to !== undefined) return [{ type: 'put-moves', member: primary.name, to }];
+    if (!resharding.empty.includes(name)) return [];
+    const record = identityConfigMapName(context.name, name);
+    const uid = observed.live.get(`ConfigMap/${record}`)?.metadata.uid ?? '';
+    // First it is settled that the shard goes: once told, it takes no slots any more.
+    return observed.retiring.has(name)
+      ? [{ type: 'retire-shard', member: primary.name, record, uid }]
+      : [{ type: 'mark-retired', kind: 'ConfigMap', name: record, uid, state: 'soon' }];
+  });
+}
+
+/** What belonged to a shard that is gone, or to the only one of a cluster that has several now. */
+export function leftovers(view: ClusterView): readonly Action[] {
+  const { observed, context, shards, departed } = view;
+  const isOurs = ownedBy(context.uid);
+  const budgets = [...observed.retired.keys()]
+    .filter((shard) => !departed.some((member) => member.shard === shard))
+    .map((shard) => `PodDisruptionBudget/${disruptionBudgetName(context.name, shard)}`);
+  const hasMore = shards.length > 1 && primaryHost(context) === undefined;
+  const names = [...budgets, ...(hasMore ? [`Service/${primaryServiceName(context.name)}`] : [])];
+  return names.flatMap((key): readonly Action[] => {
+    const object = observed.live.get(key);
+    if (object === undefined || !isOurs(object)) return [];
+    const kind = key.startsWith('Service/') ? 'Service' : 'PodDisruptionBudget';
+    const { name, uid = '' } = object.metadata;
+    return [{ type: 'remove-object', kind, name, uid }];
+  });
+}
+
+/** Is the cluster getting more or fewer shards, or are slots on their way? */
+export function isResharding(view: ClusterView): boolean {
+  const { observed, shards, settled, resharding } = view;
+  const isOnItsWay = (resharding.slotsToGo ?? 0) > 0;
+  const isUnknown =
+    resharding.slotsToGo === null && observed.previous?.pendingUpdates?.resharding !== undefined;
+  return (
+    isOnItsWay ||
+    isUnknown ||
+    settled.length < shards.length ||
+    shards.some(({ leaving }) => leaving) ||
+    goneShards(view).length > 0
+  );
+}
+
+/** How far it is; undefined when nothing moves. In whole percents: the status is not written for each slot. */
+export function progressOf(view: ClusterView): Progress {
+  if (!isResharding(view)) return undefined;
+  const before = view.observed.previous?.pendingUpdates?.resharding;
+  const { slotsToGo } = view.resharding;
+  if (slotsToGo === null) return before ?? { progressPercentage: 0 };
+  const slots = Math.max(before?.slots ?? 0, slotsToGo);
+  const part = slots === 0 ? 0 : (slots - slotsToGo) / slots;
+  return { progressPercentage: Math.floor(part * 100), slots };
+}
+
+/** Shards that have been taken out, with members that still are there. */
+function goneShards({ departed, shards }: ClusterView): readonly string[] {
+  const gone = departed.filter(({ shard }) => !shards.some(({ name }) => name === shard));
+  return [...new Set(gone.map(({ shard }) => shard))];
+}
+
+/** What is being done about the shards, in words. */
+export function describeMoves(view: ClusterView): string {
+  const { shards, settled, resharding } = view;
+  const names = (those: readonly { readonly name: string }[]): string =>
+    andMore(those.map(({ name }) => name));
+  const added = shards.filter((shard) => !shard.serves && !settled.includes(shard));
+  const leaving = shards.filter((shard) => shard.leaving);
+  const gone = goneShards(view);
+  const parts = [
+    ...(added.length > 0 ? [`shard ${names(added)} is being formed`] : []),
+    ...(leaving.length > 0 ? [`shard ${names(leaving)} is being emptied`] : []),
+    ...(gone.length > 0 ? [`shard ${andMore(gone)} is being taken away`] : []),
+    ...(resharding.trouble === '' ? [] : [resharding.trouble]),
+  ];
+  if (parts.length === 0 && resharding.toDivide !== undefined) {
+    return 'the shards look at how large their slots are';
+  }
+  return parts.length === 0 ? 'slots move to other shards' : parts.join('; ');
+}
+
+export function reshardingEvents(
+  before: MemoryClusterStatus | undefined,
+  { shards, pendingUpdates }: MemoryClusterStatus,
+): readonly EventInput[] {
+  const event = (reason: string, note: string): EventInput => {
+    return { type: 'Normal', reason, action: 'Reshard', note };
+  };
+  const names = new Set(shards.map(({ name }) => name));
+  const gone = (before?.shards ?? []).filter(({ name }) => !names.has(name));
+  const [was, is] = [before?.pendingUpdates?.resharding, pendingUpdates?.resharding];
+  return [
+    ...gone.map(({ name }) => event('ShardRemoved', `shard ${name} is empty and was taken away`)),
+    ...(before !== undefined && was === undefined && is !== undefined
+      ? [event('Resharding', 'slots move to other shards; all are served meanwhile')]
+      : []),
+    ...(was !== undefined && is === undefined
+      ? [event('Resharded', `slots are spread over ${shards.length} shards`)]
+      : []),
+  ];
+}

@@ -1,0 +1,499 @@
+/** A cluster gets more and fewer shards: a model of its members does what is planned, look after look. */
+import { expect, test } from 'vitest';
+import { invariant } from '#base/invariant.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { stringAt } from '#kube/object.ts';
+import type { BootstrapRecord, MemberStatus, MovesStatus } from '#admin-client/wire.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { countSlots, type Gift } from '#operator/topology/balance.ts';
+import { divide } from '#operator/topology/slot-assignment.ts';
+import { parseMemberName } from '#operator/topology/members.ts';
+import { slotRangeText, type SlotRange } from '#operator/topology/slots.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { divisionConfigMap } from './slot-assignment.ts';
+import type { MemberFacts, Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
+import { rosterOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
+import {
+  changed,
+  CLUSTER_ID,
+  created,
+  NOW,
+  running,
+  serving,
+  withApplied,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
+/** Slots that move from one look to the next. */
+const PACE = 3000;
+/** Any member as it is when it has just been made. */
+const MADE = running({ spec: { numShards: 8, numReplicasPerShard: 0 } });
+
+class Cluster {
+  observed: Observed;
+  last: Plan;
+  readonly events: string[] = [];
+  /** What the keys of each slot take. */
+  readonly slotBytes = new Float64Array(SLOT_COUNT).fill(1);
+  /** What is on volumes that a cluster left behind. */
+  #disks: Observed['members'] = new Map();
+
+  constructor(numShards: number, status: Partial<MemberStatus> = { moves: STILL }) {
+    const spec = { numShards, numReplicasPerShard: 0 };
+    const records = plan(running({ spec }), NOW).actions.filter(({ type }) => type === 'create');
+    const base = withApplied(serving({ spec }), records);
+    const members = [...base.members.keys()].map(
+      (name) => [name, changed(base, name, status)] as const,
+    );
+    this.observed = { ...base, members: new Map(members) };
+    this.last = plan(this.observed, NOW);
+  }
+
+  wish(numShards: number, more: object = {}): void {
+    const spec = { numShards, numReplicasPerShard: 0, ...more };
+    const { cluster, object } = created({ spec, generation: 2 });
+    this.observed = { ...this.observed, cluster, object };
+  }
+
+  /** Every disk of a shard is empty, and a person has taken its record away. */
+  lose(shard: string): void {
+    const records = new Map(this.observed.records);
+    records.delete(shard);
+    const live = new Map(this.observed.live);
+    live.delete(`ConfigMap/shop-${shard}-identity`);
+    this.#replace({ records, live });
+    for (const { name, status } of this.observed.members.values()) {
+      const made = MADE.members.get(name)?.status ?? null;
+      if (status?.shard === shard && made !== null) this.#change(name, { ...made, moves: STILL });
+    }
+  }
+
+  /** The cluster is deleted and made again: of all that there was, its volumes are left, with what is on them. */
+  remake(numShards: number): void {
+    const { live, members } = this.observed;
+    this.#disks = members;
+    const claims = [...live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
+    this.#replace({ records: new Map(), retired: new Map(), live: new Map(claims) });
+    this.#replace({ previous: undefined, isAdopted: false, members: new Map() });
+    this.wish(numShards, { storage: { adoptClusterId: CLUSTER_ID } });
+  }
+
+  /** Plans, and has everybody do what is planned. */
+  look(): Plan {
+    this.#appear();
+    this.last = plan(this.observed, NOW);
+    this.events.push(...this.last.events.map(({ reason }) => reason));
+    for (const action of this.last.actions) this.#do(action);
+    this.observed = { ...this.observed, previous: this.last.status };
+    return this.last;
+  }
+
+  /** Looks until nothing is under way. */
+  settle(): readonly string[] {
+    const told = new Set<string>();
+    for (let looks = 0; looks < 100; looks++) {
+      const { status } = this.look();
+      const reconciling = condition(status, 'Reconciling');
+      if (reconciling === undefined && looks > 2) return [...told];
+      if (reconciling !== undefined) told.add(`${reconciling.reason}: ${reconciling.message}`);
+      const isServed = ['Ready', 'SlotsAssigned'].every(
+        (type) => condition(status, type)?.status === 'True',
+      );
+      invariant(
+        isServed,
+        `all slots are served all the time: ${JSON.stringify(status.conditions)}`,
+      );
+    }
+    throw new Error(`it goes on: ${[...told].join(', ')}`);
+  }
+
+  /** How many slots each shard has. */
+  sizes(): Readonly<Record<string, number>> {
+    const { shards } = this.last.status;
+    return Object.fromEntries(
+      shards.map(({ name, slots }) => [name, countSlots(slots.map(parse))]),
+    );
+  }
+
+  names(kind: string): readonly string[] {
+    const prefix = `${kind}/`;
+    const keys = [...this.observed.live.keys()].filter((key) => key.startsWith(prefix));
+    return keys.map((key) => key.slice(prefix.length)).toSorted();
+  }
+
+  /** Pods of new StatefulSets run, and those of others are gone. */
+  #appear(): void {
+    const { cluster, live } = this.observed;
+    if (!cluster.ok) throw new Error('the spec cannot be read');
+    const members = rosterOf(this.observed, cluster.value.spec).map(({ name }): MemberFacts => {
+      const set = live.get(`StatefulSet/${name}`);
+      if (set === undefined) return { name, pod: null, status: null, error: '', peersHash: '' };
+      const known = this.observed.members.get(name);
+      if (known !== undefined && known.status !== null) return known;
+      const made = this.#disks.get(name) ?? changed(MADE, name, { moves: STILL });
+      const path = ['spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash];
+      const pod = made.pod && { ...made.pod, ready: true, specHash: stringAt(set, ...path) };
+      return { ...made, pod };
+    });
+    this.#replace({ members: new Map(members.map((facts) => [facts.name, facts])) });
+  }
+
+  #do(action: Action): void {
+    switch (action.type) {
+      case 'apply':
+      case 'create':
+        this.#write(action.manifest);
+        return;
+      case 'bootstrap':
+        this.#bootstrap(action.member, action.record);
+        return;
+      case 'store-settings':
+        this.#replace({ settings: action.settings });
+        return;
+      case 'put-settings': {
+        const { shard } = this.#status(action.member);
+        const { revision } = action.settings;
+        for (const { name, status } of this.observed.members.values()) {
+          if (status?.shard === shard) this.#change(name, { settingsRevision: revision });
+        }
+        return;
+      }
+      case 'put-moves':
+        this.#move(action.member, action.to);
+        return;
+      case 'divide-slots': {
+        const { cluster, object } = this.observed;
+        if (!cluster.ok) throw new Error('the spec cannot be read');
+        const { name, uid = '' } = object.metadata;
+        const place = { name, uid, namespace: 'app', clusterDomain: 'cluster.local' };
+        const context = { ...place, spec: cluster.value.spec, operatorNamespace: '', userId: 1000 };
+        this.#write(divisionConfigMap(context, divide(action.shards, this.slotBytes)));
+        return;
+      }
+      case 'mark-retired': {
+        const object = this.observed.live.get(`${action.kind}/${action.name}`);
+        if (object !== undefined) this.#write(labelled(object, action.state));
+        return;
+      }
+      case 'retire-shard': {
+        const { shard, slots } = this.#status(action.member);
+        invariant(slots.length === 0, 'only an empty shard is retired');
+        const record = this.observed.records.get(shard);
+        if (record === undefined) throw new Error(`${shard} has no record`);
+        const records = new Map(this.observed.records);
+        records.delete(shard);
+        const retired = new Map(this.observed.retired).set(shard, record);
+        this.#replace({ records, retired, retiring: new Set() });
+        return;
+      }
+      case 'remove-member':
+        this.#remove(`StatefulSet/${action.member}`);
+        return;
+      case 'remove-object':
+        this.#remove(`${action.kind}/${action.name}`);
+        return;
+      default:
+    }
+  }
+
+  #write(object: KubeObject): void {
+    const { kind, metadata } = object;
+    this.#replace({ live: new Map(this.observed.live).set(`${kind}/${metadata.name}`, object) });
+    const shard = metadata.labels?.[LABELS.shard] ?? '';
+    if (kind !== 'ConfigMap' || shard === '') return;
+    const record = JSON.parse(stringAt(object, 'data', 'record.json')) as BootstrapRecord;
+    const { records, retiring } = this.observed;
+    const isAdopted = metadata.labels?.[LABELS.adopted] === 'true';
+    if (isAdopted) this.#replace({ isAdopted });
+    const isGoing = metadata.labels?.[LABELS.retired] === 'soon';
+    this.#replace({
+      records: new Map(records).set(shard, record),
+      retiring: isGoing ? new Set([...retiring, shard]) : retiring,
+    });
+  }
+
+  #remove(key: string): void {
+    const live = new Map(this.observed.live);
+    live.delete(key);
+    this.#replace({ live });
+  }
+
+  #bootstrap(name: string, record: BootstrapRecord): void {
+    const isPrimary = name.endsWith('-001');
+    const voters = record.voters.map(({ memberId }) => memberId);
+    const others = record.voters.slice(1);
+    this.#change(name, {
+      clusterId: CLUSTER_ID,
+      formed: true,
+      record,
+      role: isPrimary ? 'primary' : 'log',
+      ready: true,
+      term: 1,
+      lease: isPrimary,
+      leader: voters[0],
+      voters,
+      quorum: true,
+      slots: record.slots.map(slotRangeText),
+      maxmemoryBytes: 2 ** 30,
+      followers: isPrimary
+        ? others.map((voter) => ({ ...voter, caughtUp: true, lostLog: false }))
+        : [],
+    });
+  }
+
+  /** The first slots of the first gift arrive. */
+  #move(member: string, to: readonly Gift[]): void {
+    const [gift] = to;
+    if (gift === undefined) return;
+    const [[first, last]] = gift.slots;
+    const end = Math.min(last, first + PACE - 1);
+    const target = [...this.observed.members.values()].find(
+      ({ status }) => status?.shard === gift.shard && status.role === 'primary',
+    );
+    if (target === undefined) throw new Error(`${gift.shard} has no primary`);
+    const left = this.#status(member)
+      .slots.map(parse)
+      .flatMap(([from, until]): SlotRange[] => {
+        if (until < first || from > end) return [[from, until]];
+        const parts: SlotRange[] = [
+          [from, first - 1],
+          [end + 1, until],
+        ];
+        return parts.filter(([start, stop]) => start <= stop);
+      });
+    this.#change(member, { slots: left.map(slotRangeText) });
+    const had = this.#status(target.name).slots;
+    this.#change(target.name, { slots: [...had, slotRangeText([first, end])] });
+  }
+
+  #status(name: string): MemberStatus {
+    const status = this.observed.members.get(name)?.status ?? null;
+    if (status === null) throw new Error(`${name} does not run`);
+    return status;
+  }
+
+  #change(name: string, status: Partial<MemberStatus>): void {
+    const members = new Map(this.observed.members);
+    this.#replace({ members: members.set(name, changed(this.observed, name, status)) });
+  }
+
+  #replace(change: Partial<Observed>): void {
+    this.observed = { ...this.observed, ...change };
+  }
+}
+
+function labelled(object: KubeObject, state: string): KubeObject {
+  const { metadata } = object;
+  const labels = { ...metadata.labels, [LABELS.retired]: state };
+  return { ...object, metadata: { ...metadata, labels } };
+}
+
+function parse(text: string): SlotRange {
+  const [first, last = first] = text.split('-').map(Number);
+  return [first, last];
+}
+
+function condition(status: MemoryClusterStatus, type: string) {
+  return status.conditions.find((candidate) => candidate.type === type);
+}
+
+function shardsOfSets(cluster: Cluster): readonly string[] {
+  return [
+    ...new Set(cluster.names('StatefulSet').map((name) => parseMemberName(name)?.shard ?? '')),
+  ];
+}
+
+test('one shard becomes three, then two, then three again: all is served, and nothing is left over', () => {
+  const cluster = new Cluster(1);
+  cluster.settle();
+  expect(cluster.names('Service')).toContain('shop-primary');
+  cluster.wish(3);
+  expect(cluster.settle()).toEqual([
+    'Resharding: shard 0002, 0003 is being formed',
+    'Resharding: slots move to other shards',
+  ]);
+  expect(cluster.sizes()).toEqual({ '0001': 5462, '0002': 5461, '0003': 5461 });
+  expect(cluster.names('Service')).not.toContain('shop-primary');
+  expect(cluster.last.status.effective?.numShards).toBe(3);
+
+  cluster.wish(2);
+  expect(cluster.settle()).toEqual([
+    'Resharding: shard 0003 is being emptied',
+    'Resharding: shard 0003 is being taken away',
+  ]);
+  expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
+  expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
+  expect(cluster.names('PodDisruptionBudget')).toEqual(['shop-0001', 'shop-0002']);
+  expect(cluster.names('ConfigMap')).toContain('shop-0003-identity');
+
+  expect(cluster.events).toEqual([
+    'Resharding',
+    'ShardFormed',
+    'ShardFormed',
+    'Resharded',
+    'Resharding',
+    'ShardRemoved',
+    'Resharded',
+  ]);
+
+  cluster.wish(3);
+  cluster.settle();
+  expect(Object.keys(cluster.sizes()), 'a name is not given out again').toEqual([
+    '0001',
+    '0002',
+    '0004',
+  ]);
+});
+
+test('slots whose sizes differ are divided by them, once, and go on so whoever looks', () => {
+  const cluster = new Cluster(2, { moves: STILL, memoryBytes: 2 ** 29, maxmemoryBytes: 2 ** 30 });
+  cluster.slotBytes.fill(10, 0, 4096);
+  cluster.wish(3);
+  expect(cluster.settle()).toEqual([
+    'Resharding: shard 0003 is being formed',
+    'Resharding: slots move to other shards',
+    'Resharding: the shards look at how large their slots are',
+  ]);
+  const sizes = cluster.sizes();
+  const { '0001': first, '0002': second, '0003': third } = sizes;
+  expect(first).toBeLessThan(2000);
+  expect(first + second + third).toBe(SLOT_COUNT);
+  // what is written later moves nothing, also when nobody remembers what was done
+  cluster.slotBytes.fill(1);
+  cluster.observed = { ...cluster.observed, previous: undefined };
+  for (let looks = 0; looks < 5; looks++) {
+    expect(cluster.look().actions.map(({ type }) => type)).not.toContain('put-moves');
+  }
+  expect(cluster.sizes()).toEqual(sizes);
+  cluster.wish(2);
+  cluster.settle();
+  expect(Object.keys(cluster.sizes())).toEqual(['0001', '0002']);
+});
+
+test('progress is told in percents of what was to move', () => {
+  const cluster = new Cluster(2);
+  cluster.wish(4);
+  const told: number[] = [];
+  for (let looks = 0; looks < 12; looks++) {
+    const { pendingUpdates } = cluster.look().status;
+    const progress = pendingUpdates?.resharding?.progressPercentage;
+    if (progress !== undefined) told.push(progress);
+  }
+  expect(told).toEqual(told.toSorted((one, other) => one - other));
+  expect(told.length).toBeGreaterThan(3);
+  expect(cluster.last.status.pendingUpdates).toBeUndefined();
+});
+
+test('a wish that is taken back half-way: slots go home, and the shard that never had any goes', () => {
+  const cluster = new Cluster(2);
+  cluster.wish(3);
+  for (let looks = 0; looks < 6; looks++) cluster.look();
+  expect(cluster.sizes()['0003']).toBeGreaterThan(0);
+  cluster.wish(2);
+  cluster.settle();
+  expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
+  expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
+});
+
+test('members of a version that cannot move slots: the change waits, and says for whom', () => {
+  const cluster = new Cluster(2, {});
+  for (const count of [1, 3]) {
+    cluster.wish(count);
+    const { status } = cluster.look();
+    expect(condition(status, 'Accepted')).toMatchObject({
+      status: 'False',
+      reason: 'ShardsWait',
+      message: 'numShards stays 2: shop-0001-001 runs version 0.1.0, which cannot move slots',
+    });
+    expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
+  }
+});
+
+test('what does not fit into fewer shards is refused before anything moves, with the numbers', () => {
+  const full = { moves: STILL, memoryBytes: 600 * 2 ** 20, maxmemoryBytes: 1000 * 2 ** 20 };
+  const cluster = new Cluster(2, full);
+  cluster.wish(1);
+  const { status, actions } = cluster.look();
+  expect(condition(status, 'Accepted')).toMatchObject({
+    reason: 'DataTooLarge',
+    message:
+      'numShards stays 2: the data takes 1200Mi, and 1 shards have room for 800Mi (80 % of maxmemory, 1000Mi each)',
+  });
+  expect(actions.some(({ type }) => type === 'put-moves')).toBe(false);
+});
+
+test('what is under way goes on while a shard has no primary for a moment', () => {
+  for (const wish of [2, 4]) {
+    const cluster = new Cluster(3);
+    cluster.wish(wish);
+    for (let looks = 0; looks < 2; looks++) cluster.look();
+    const before = cluster.last.status.shards.map(({ name }) => name);
+    const facts = changed(cluster.observed, 'shop-0001-001', { lease: false });
+    cluster.observed = withMember(cluster.observed, facts);
+    const { status } = cluster.look();
+    expect(status.shards.map(({ name }) => name)).toEqual(before);
+    expect(condition(status, 'Accepted')?.status).toBe('True');
+  }
+});
+
+test('an operator that knows nothing of what was planned before goes on with it', () => {
+  const cluster = new Cluster(3);
+  cluster.wish(1);
+  for (let looks = 0; looks < 60; looks++) {
+    cluster.look();
+    if (looks % 3 === 0) cluster.observed = { ...cluster.observed, previous: undefined };
+  }
+  expect(cluster.sizes()).toEqual({ '0001': 16_384 });
+  expect(shardsOfSets(cluster)).toEqual(['0001']);
+});
+
+test('a cluster that is made again from its volumes has the shards that they are of', () => {
+  const cluster = new Cluster(3);
+  cluster.wish(2);
+  cluster.settle();
+  cluster.wish(3);
+  cluster.settle();
+  const sizes = cluster.sizes();
+  cluster.remake(3);
+  for (let looks = 0; looks < 6; looks++) cluster.look();
+  expect(cluster.sizes()).toEqual(sizes);
+  cluster.settle();
+  expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
+  // nor is the shard made again of which only the others know
+  cluster.wish(3);
+  cluster.settle();
+  expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
+});
+
+test('slots of a shard that is lost are nobody’s, until a new one begins with them', () => {
+  const cluster = new Cluster(3);
+  cluster.wish(2);
+  cluster.settle();
+  cluster.lose('0002');
+  cluster.look();
+  expect(condition(cluster.last.status, 'Ready')?.status).toBe('False');
+  for (let looks = 0; looks < 12; looks++) cluster.look();
+  expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
+  expect(condition(cluster.last.status, 'Ready')?.status).toBe('True');
+});
+
+test('a shard that is added begins empty, also where the cluster began with a backup', () => {
+  const cluster = new Cluster(2);
+  const restore: Observed['restore'] = {
+    origin: null,
+    problem: 'the Snapshot is gone',
+    courier: { facts: { state: 'absent' }, errand: '' },
+    hasCourier: false,
+  };
+  cluster.wish(3, { snapshotName: 'monday' });
+  cluster.observed = { ...cluster.observed, restore };
+  for (let looks = 0; looks < 20; looks++) {
+    cluster.look();
+    cluster.observed = { ...cluster.observed, previous: undefined };
+  }
+  expect(cluster.sizes()).toEqual({ '0001': 5462, '0002': 5461, '0003': 5461 });
+});

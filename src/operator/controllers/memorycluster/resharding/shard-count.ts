@@ -1,0 +1,29 @@
+/** Which shards the cluster has and is to have, by what is there of it. Pure. */
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { decideShards as decide } from '#operator/topology/shard-count.ts';
+import type { ShardsDecision } from '#operator/topology/shard-count.ts';
+import { isPlain } from './cluster-mode.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import {
+  existingMembers,
+  shardRecords,
+} from '#operator/controllers/memorycluster/membership/member-list.ts';
+
+/** @param sets of the members */
+export function decideShards(
+  observed: Observed,
+  spec: Pick<MemoryClusterSpec, 'numShards' | 'storage'>,
+  sets: readonly KubeObject[],
+): ShardsDecision {
+  const { previous } = observed;
+  const going = previous?.shards.filter(({ state }) => state === 'deleting') ?? [];
+  return decide(spec.numShards, {
+    records: shardRecords(observed, spec),
+    members: existingMembers(observed).map((member) => {
+      return { ...member, status: observed.members.get(member.name)?.status ?? null };
+    }),
+    going: going.map(({ name }) => name),
+    hindrance: sets.some(isPlain) ? 'its members still run as one plain Redis' : '',
+  });
+}

@@ -1,0 +1,38 @@
+/**
+ * Which shard is to have which slots, as it was decided when the cluster got other shards: kept in a ConfigMap, so that
+ * whoever goes on with it moves the same slots. Pure.
+ */
+import { ownedBy } from '#kube/apply.ts';
+import { stringAt } from '#kube/object.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { ownedMetadata } from '#operator/resources/manifest.ts';
+import { slotsConfigMapName } from '#api/names.ts';
+import type { Division } from '#operator/topology/slot-assignment.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+
+const KEY = 'slots.json';
+
+export function divisionConfigMap(context: ClusterContext, division: Division): Manifest {
+  return {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: ownedMetadata(context, slotsConfigMapName(context.name)),
+    data: { [KEY]: JSON.stringify(division) },
+  };
+}
+
+/** null: none was decided. */
+export function keptDivision(
+  { live }: Pick<Observed, 'live'>,
+  { name, uid }: Pick<ClusterContext, 'name' | 'uid'>,
+): Division | null {
+  const object = live.get(`ConfigMap/${slotsConfigMapName(name)}`);
+  if (object === undefined || !ownedBy(uid)(object)) return null;
+  try {
+    const kept = JSON.parse(stringAt(object, 'data', KEY)) as Partial<Division>;
+    return kept.slots === undefined || kept.known === undefined ? null : (kept as Division);
+  } catch {
+    // Somebody has written over it: it is decided anew.
+    return null;
+  }
+}

@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest';
+import {
+  LOG,
+  Looks,
+  PRIMARY,
+  REPLICA,
+} from '#operator/controllers/memorycluster/testing/reconciles.ts';
+import {
+  inShort,
+  NOW,
+  reasonOf,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const WINDOW = { maintenanceWindow: 'sun:05:00-sun:06:00', storage: { size: '10Gi' } };
+const OPENS = '2026-01-04T05:00:00.000Z';
+const CLOSED = '2026-01-04T06:00:00.000Z';
+const LARGER = { resources: { limits: { memory: '2Gi' } } };
+const ROLLOUT = [`restart-pod ${REPLICA}-0`, `hand-over ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];
+
+test('a change that restarts members waits, and the status says who and until when', () => {
+  const looks = new Looks(WINDOW).write(LARGER);
+  expect(looks.look().events).toMatchObject([{ reason: 'ChangeWaits' }]);
+  const { status, events } = looks.look();
+  expect([looks.deeds, events]).toEqual([[], []]);
+  expect(status.pendingUpdates).toEqual({
+    members: [PRIMARY, REPLICA],
+    waitingFor: 'MaintenanceWindow',
+    notBefore: OPENS,
+  });
+  expect(status.effective?.resources.limits.memory).toBe('512Mi');
+  expect([status.phase, reasonOf(status, 'Reconciling')]).toEqual(['available', '']);
+});
+
+test('what begins in the window goes on after it; the next change waits for the next one', () => {
+  const looks = new Looks(WINDOW).write(LARGER);
+  looks.now = OPENS;
+  looks.look();
+  looks.now = CLOSED;
+  expect(looks.settle().pendingUpdates).toBeUndefined();
+  expect(looks.write({}).settle().pendingUpdates?.notBefore).toBe('2026-01-11T05:00:00.000Z');
+  expect(looks.deeds).toEqual(ROLLOUT);
+});
+
+test('what could not begin in the window does not begin after it', () => {
+  const looks = new Looks(WINDOW).write(LARGER).setPod(LOG, { ready: false });
+  looks.now = OPENS;
+  expect(looks.settle().pendingUpdates?.waitingFor).toBe('MembersHealthy');
+  looks.now = CLOSED;
+  looks.setPod(LOG, { ready: true }).settle();
+  expect(looks.deeds).toEqual([]);
+});
+
+test.each([-1, 0, 1, 2, 3])('apply-now lets one change through (crash in look %i)', (at) => {
+  const looks = new Looks(WINDOW).write(LARGER, { 'apply-now': '@1' });
+  expect(looks.settle(at).commands).toMatchObject([{ result: 'Done' }]);
+  looks.write({}, { 'apply-now': '@1' }).settle();
+  expect(looks.deeds).toEqual(ROLLOUT);
+});
+
+test('apply-now for a change upgrades no cluster that has turned upgrades off', () => {
+  const looks = new Looks({ ...WINDOW, autoMinorVersionUpgrade: false });
+  const { observed } = looks;
+  looks.observed = { ...observed, operator: { ...observed.operator, image: 'holdfast:2' } };
+  expect(looks.write(LARGER, { 'apply-now': '@1' }).settle().effective?.image).toBe('holdfast:1');
+  expect(looks.write(LARGER, { 'apply-now': '@2' }).settle().effective?.image).toBe('holdfast:2');
+});
+
+test('what waits can be taken back without a trace', () => {
+  const looks = new Looks(WINDOW);
+  const before = looks.settle();
+  looks.write({ image: 'mine:2', engineVersion: '7.3' }).settle();
+  expect(looks.write({}).settle()).toEqual(before);
+});
+
+test('less memory is refused when the data has grown while it waited', () => {
+  const looks = new Looks({ ...WINDOW, ...LARGER }).write({ resources: {} });
+  expect(reasonOf(looks.settle(), 'Accepted')).toBe('Accepted');
+  looks.setStatus(PRIMARY, { memoryBytes: 2 ** 30, maxmemoryBytes: 2 ** 31 }).now = OPENS;
+  expect(reasonOf(looks.settle(), 'Accepted')).toBe('DataTooLarge');
+  expect(looks.deeds).toEqual([]);
+});
+
+test.each([
+  ['finds no node', { unschedulable: 'Insufficient memory' }, false, 1],
+  ['has long been unready', { readySince: '2025-12-31T23:55:00Z' }, false, 1],
+  ['crashes', {}, true, 1],
+  ['only starts', {}, false, 0],
+])('a member that %s gets the change at once only if that may mend it', (_, pod, fails, count) => {
+  const looks = new Looks(WINDOW).write(LARGER);
+  looks.setPod(REPLICA, { ready: false, readySince: NOW, ...pod });
+  const trouble = { member: REPLICA, reason: 'ContainerFailing', message: 'OOMKilled' } as const;
+  looks.observed = { ...looks.observed, troubles: fails ? [trouble] : [] };
+  looks.settle();
+  expect(looks.deeds).toEqual([`restart-pod ${REPLICA}-0 force`].slice(0, count));
+});
+
+test('more memory for a shard that is full does not wait', () => {
+  const looks = new Looks(WINDOW).write(LARGER);
+  looks.setStatus(PRIMARY, { memoryBytes: 1e8, maxmemoryBytes: 1e8 }).settle();
+  expect(looks.deeds).toEqual(ROLLOUT);
+});
+
+test.each(['restart', 'rebuild'])(
+  'a %s does not wait, and lets no other member through',
+  (name) => {
+    const status = new Looks(WINDOW).write(LARGER, { [name]: `${REPLICA}@1` }).settle();
+    expect(status.commands).toMatchObject([{ result: 'Done' }]);
+    expect(status.pendingUpdates).toMatchObject({ members: [PRIMARY], notBefore: OPENS });
+  },
+);
+
+test.each([{ tls: { secretName: 'mine' } }, { clusterMode: false }])('%j does not wait', (spec) => {
+  const looks = new Looks(WINDOW).write(spec);
+  looks.settle();
+  expect(looks.deeds).toEqual(ROLLOUT);
+});
+
+test('what restarts nobody does not wait', () => {
+  const spec = { numReplicasPerShard: 2, parameters: { 'slowlog-max-len': '64' } };
+  expect(inShort(new Looks(WINDOW).write(spec).look())).toEqual(
+    expect.arrayContaining(['store-settings 2', 'apply StatefulSet shop-0001-003']),
+  );
+});

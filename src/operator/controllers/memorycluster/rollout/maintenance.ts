@@ -1,0 +1,90 @@
+/**
+ * Where the spec names a `maintenanceWindow`, changes that restart members wait for it, or for `apply-now`. One that
+ * was let through goes on to its end (status.pendingUpdates.begun), and repairs never wait. Pure.
+ */
+import { listAt, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { isOpen } from '#operator/topology/windows.ts';
+import { isPlain } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
+import { hasFullDisk } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { areHealthy, strandedShards, UNREADY_MS } from './exclusion.ts';
+import {
+  desiredSet,
+  growingClaims,
+  isChangingClaim,
+  isCurrent,
+  isInItsTurn,
+  liveSet,
+} from '#operator/controllers/memorycluster/objects.ts';
+import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
+
+/** From this part of `maxmemory` on, writes are refused or about to be. */
+const FULL = 0.95;
+
+/** @param now RFC 3339 */
+export function holdsChangesBack(view: ClusterView, now: string): boolean {
+  const { observed, context, intent } = view;
+  const { previous } = observed;
+  if (context.spec.maintenanceWindow === '' || !hasServed(previous)) return false;
+  if (previous?.pendingUpdates?.begun === true) return false;
+  if (context.spec.paused) return true;
+  if (newCommands(view).some(({ name }) => name === 'apply-now')) return false;
+  if (relievesMemory(view) || changesAccess(view)) return false;
+  // What cannot begin in the window would otherwise begin at any time after it.
+  const canBegin = areHealthy(view, strandedShards(view, now));
+  return !(canBegin && isOpen(intent.maintenanceWindow, now));
+}
+
+/** Will members be restarted for the spec? Volumes that grow count: more memory for keys may follow. */
+export function hasChangesAhead(view: ClusterView): boolean {
+  if (growingClaims(view).length + outgrownVolumes(view).length > 0) return true;
+  return view.members.some(
+    (member) =>
+      member.leaving !== true && liveSet(view, member) !== undefined && !isCurrent(view, member),
+  );
+}
+
+/** Clients are given another CA at once, and cannot do with members of both modes: members must not lag for days. */
+function changesAccess(view: ClusterView): boolean {
+  return view.members.some((member) => {
+    const live = liveSet(view, member);
+    if (live === undefined || member.kind !== 'data' || member.leaving === true) return false;
+    const desired = desiredSet(view, member);
+    return isPlain(live) !== isPlain(desired) || certificateOf(live) !== certificateOf(desired);
+  });
+}
+
+function certificateOf(set: KubeObject): string {
+  const volumes = listAt(set, 'spec', 'template', 'spec', 'volumes');
+  const volume = volumes.find((one) => stringAt(one, 'name') === CLIENT_TLS_VOLUME);
+  return stringAt(volume, 'secret', 'secretName');
+}
+
+/** More memory for a shard that has run out of it is a repair. A cache is always full. */
+function relievesMemory({ context, shards, memory }: ClusterView): boolean {
+  if ((context.spec.parameters['maxmemory-policy'] ?? '').startsWith('allkeys-')) return false;
+  return shards.some(({ primary }) => {
+    const { memoryBytes = 0, maxmemoryBytes = 0 } = primary?.status ?? {};
+    return memoryBytes > FULL * maxmemoryBytes && memory.maxmemoryBytes > maxmemoryBytes;
+  });
+}
+
+/**
+ * Does the member get its new template whatever the window says? It does not run as it is, or is half-way.
+ *
+ * @param now RFC 3339
+ */
+export function cannotWait(view: ClusterView, member: Member, now: string): boolean {
+  if (isChangingClaim(view, member) || isInItsTurn(view, member)) return true;
+  const { members, troubles } = view.observed;
+  if (troubles.some((trouble) => trouble.member === member.name)) return true;
+  const facts = members.get(member.name);
+  const pod = facts?.pod ?? null;
+  if (pod === null || pod.ready || hasFullDisk(facts)) return false;
+  return pod.unschedulable !== '' || Date.parse(now) - Date.parse(pod.readySince) >= UNREADY_MS;
+}

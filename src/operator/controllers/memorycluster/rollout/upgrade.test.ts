@@ -1,0 +1,144 @@
+import { expect, test } from 'vitest';
+import { lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { Fleet } from './fleet.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  news,
+  serving,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+import type { ClusterInput } from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const IN_WINDOW = '2026-01-04T05:30:00.000Z';
+const LATER = '2026-01-04T06:00:00.000Z';
+const window = { maintenanceWindow: 'sun:05:00-sun:06:00' };
+
+/** A cluster that serves from before the operator was upgraded. */
+function upgraded(spec: object = window, input: ClusterInput = {}): Observed {
+  const base = serving({ ...input, spec });
+  return { ...base, operator: { ...base.operator, image: 'holdfast:2', version: '0.2.0' } };
+}
+
+test('out of its window a cluster keeps its image, and says what waits', () => {
+  const observed = upgraded();
+  const result = plan(observed, LATER);
+  expect(news(result)).toEqual([]);
+  expect(result.status).toMatchObject({
+    phase: 'available',
+    effective: { image: 'holdfast:1', ...window },
+    pendingUpdates: {
+      members: ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'],
+      image: 'holdfast:2',
+      waitingFor: 'MaintenanceWindow',
+    },
+  });
+  expect(plan({ ...observed, previous: undefined }, LATER).status.effective?.image).toBe(
+    'holdfast:1',
+  );
+});
+
+test('in its window a cluster follows the operator: first the pin, then one member at a time', () => {
+  const observed = upgraded();
+  const first = plan(observed, IN_WINDOW);
+  expect(news(first)).toEqual([]);
+  expect(first.status.effective?.image).toBe('holdfast:2');
+  expect(first.standing).toBe('updating');
+  expect(first.events).toMatchObject([{ reason: 'ImageChanged' }]);
+  const second = plan({ ...observed, previous: first.status, othersCalm: false }, LATER);
+  expect(news(second)).toEqual(['apply StatefulSet shop-0001-l01', 'restart-pod shop-0001-l01-0']);
+  expect(second.standing).toBe('updating');
+});
+
+test('a cluster without a window has one of its own, so an upgrade never restarts all at once', () => {
+  const { status } = plan(upgraded({}), LATER);
+  expect(status.effective?.maintenanceWindow).toMatch(/^[a-z]{3}:\d\d:00-[a-z]{3}:\d\d:00$/);
+});
+
+test.each([
+  ['autoMinorVersionUpgrade: false', { ...window, autoMinorVersionUpgrade: false }],
+  ['an image of its own', { ...window, image: 'mine:1' }],
+])('%s: the image stays, and nothing waits', (_, spec) => {
+  const observed = upgraded(spec);
+  const { status } = plan(observed, IN_WINDOW);
+  expect(status.effective?.image).toBe(observed.previous?.effective?.image);
+  expect(status.pendingUpdates).toBeUndefined();
+});
+
+test('a paused cluster keeps its image', () => {
+  const { cluster, object } = serving({ spec: { ...window, paused: true } });
+  const { status } = plan({ ...upgraded(), cluster, object }, IN_WINDOW);
+  expect(status.effective?.image).toBe('holdfast:1');
+});
+
+test('nobody follows an older operator, also not by command', () => {
+  const annotations = { 'holdfast.dev/apply-now': '@1' };
+  for (const input of [{}, { annotations }]) {
+    const observed = upgraded(window, input);
+    const newer = changed(observed, 'shop-0001-002', { version: '0.10.0' });
+    const { status } = plan(withMember(observed, newer), IN_WINDOW);
+    expect(status.effective?.image).toBe('holdfast:1');
+    expect(status.pendingUpdates).toBeUndefined();
+  }
+});
+
+test('a cluster waits until its own members and all other clusters are healthy', () => {
+  const observed = upgraded();
+  const ill = withMember(observed, changed(observed, 'shop-0001-002', { ready: false }));
+  expect(plan(ill, IN_WINDOW)).toMatchObject({
+    status: { pendingUpdates: { waitingFor: 'MembersHealthy' } },
+    standing: 'unhealthy',
+  });
+  expect(plan({ ...observed, othersCalm: false }, IN_WINDOW)).toMatchObject({
+    status: { effective: { image: 'holdfast:1' }, pendingUpdates: { waitingFor: 'OtherClusters' } },
+    standing: 'calm',
+  });
+});
+
+test('the annotation apply-now waits for nothing, and is carried out once', () => {
+  const annotations = { 'holdfast.dev/apply-now': '@42' };
+  const observed = { ...upgraded(window, { annotations }), othersCalm: false };
+  const before = { ...observed, previous: { ...observed.previous, commands: [] } } as Observed;
+  const { status } = plan(before, LATER);
+  expect(status.effective?.image).toBe('holdfast:2');
+  expect(status.commands).toEqual([
+    { name: 'apply-now', token: '42', result: 'Done', time: LATER },
+  ]);
+  const settled = plan({ ...observed, operator: serving().operator, previous: status }, LATER);
+  expect(settled.status.commands).toEqual(status.commands);
+});
+
+test('apply-now with nothing to apply says so, and is not kept for the next upgrade', () => {
+  const { status } = plan(serving({ annotations: { 'holdfast.dev/apply-now': '42' } }), LATER);
+  expect(status.commands).toMatchObject([{ token: '42', result: 'NothingToApply' }]);
+});
+
+test('a command stays known as run, however many of another name follow', () => {
+  const run = (name: string, token: string) => ({ name, token, result: 'Done', time: LATER });
+  const failovers = Array.from({ length: 12 }, (_, at) => run('failover', String(at)));
+  const kept = lastCommands([run('apply-now', '1'), ...failovers]);
+  expect(kept.map(({ token }) => token)).toEqual([
+    '1',
+    '3',
+    '4',
+    '5',
+    '6',
+    '7',
+    '8',
+    '9',
+    '10',
+    '11',
+  ]);
+});
+
+test('one cluster at a time: the others are calm when each was seen to be', () => {
+  const fleet = new Fleet();
+  expect(fleet.isCalm([])).toBe(true);
+  expect(fleet.isCalm(['app/a'])).toBe(false);
+  fleet.note('app/a', 'calm');
+  fleet.note('app/b', 'aside');
+  expect(fleet.isCalm(['app/a', 'app/b'])).toBe(true);
+  fleet.note('app/b', 'updating');
+  expect(fleet.isCalm(['app/a', 'app/b'])).toBe(false);
+});

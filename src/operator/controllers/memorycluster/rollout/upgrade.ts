@@ -1,0 +1,79 @@
+/**
+ * Does the cluster follow the operator to its image? The choice is a pin in status.effective.image and nothing else:
+ * the next look finds it there, and the members get their turns as after any change. So an upgrade that has begun
+ * goes on, whatever window or operator there is by then. Pure.
+ */
+import { compareVersions } from '#operator/topology/versions.ts';
+import { isOpen } from '#operator/topology/windows.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import type { EndedCommand } from '#operator/controllers/memorycluster/commands.ts';
+import { areHealthy } from './exclusion.ts';
+import type { Standing } from './fleet.ts';
+import { hasChangesAhead } from './maintenance.ts';
+import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
+import type { RolloutPlan } from './rollout.ts';
+
+export interface UpgradePlan {
+  /** What the members shall run from the next look on. */
+  readonly image: string;
+  /** The image that waits; '' when none does. */
+  readonly pending: string;
+  /** What it waits for; '' when it does not. */
+  readonly waitingFor: string;
+  /** The command apply-now, when this plan carries it out. */
+  readonly command: EndedCommand | null;
+}
+
+/** @param now RFC 3339 */
+export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string): UpgradePlan {
+  const { observed, context, intent } = view;
+  const stays: UpgradePlan = { image: intent.image, pending: '', waitingFor: '', command: null };
+  const { spec } = context;
+  if (intent.waits || spec.paused || spec.suspend) return stays;
+  const { image, version } = observed.operator;
+  const running = [...observed.members.values()].flatMap(({ status }) => status?.version ?? []);
+  if (running.length === 0) return stays;
+  // What a newer member has written, an older one may not be able to read.
+  const isOlder = running.some((other) => compareVersions(version, other) < 0);
+  const command = newCommands(view).find(({ name }) => name === 'apply-now');
+  const follows = image !== '' && image !== intent.image && spec.image === '' && !isOlder;
+  if (command !== undefined) {
+    const letsThrough = spec.maintenanceWindow !== '' && hasChangesAhead(view);
+    // An upgrade cannot be taken back: who has turned them off gets none along with a change.
+    const upgrades = follows && (spec.autoMinorVersionUpgrade || !letsThrough);
+    const result = upgrades || letsThrough ? 'Done' : 'NothingToApply';
+    return { ...stays, ...(upgrades ? { image } : {}), command: { ...command, result } };
+  }
+  if (!follows || !spec.autoMinorVersionUpgrade) return stays;
+  const waitingFor = !isOpen(intent.maintenanceWindow, now)
+    ? 'MaintenanceWindow'
+    : rollout.outdated.length > 0 || !areHealthy(view, rollout.stranded)
+      ? 'MembersHealthy'
+      : observed.othersCalm
+        ? ''
+        : 'OtherClusters';
+  return waitingFor === '' ? { ...stays, image } : { ...stays, pending: image, waitingFor };
+}
+
+function isCalm({ observed }: ClusterView, member: string): boolean {
+  return isHealthy(observed.members.get(member));
+}
+
+export function standingOf(
+  view: ClusterView,
+  rollout: RolloutPlan,
+  upgrade: UpgradePlan,
+): Standing {
+  const { observed, context, intent, shards, members } = view;
+  const { paused, suspend } = context.spec;
+  const isDeleting = observed.object.metadata.deletionTimestamp !== undefined;
+  if (isDeleting || suspend || intent.waits || !hasServed(observed.previous)) return 'aside';
+  const isChanging = rollout.outdated.length > 0 || shards.some(isReshaping) || isResharding(view);
+  if (!paused && (isChanging || upgrade.image !== intent.image)) return 'updating';
+  const isServing = shards.every(({ serves }) => serves);
+  return isServing && members.every(({ name }) => isCalm(view, name)) ? 'calm' : 'unhealthy';
+}

@@ -1,0 +1,95 @@
+/** The CAs of a cluster that is deleted and made again with the same name. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { KubeClient } from '#kube/client.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { stringAt } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
+import { CertificateStore } from './certificates.ts';
+import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
+import {
+  CLUSTER_ID,
+  created,
+  NOW,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+import { worldOver } from '#operator/controllers/memorycluster/testing/context.ts';
+
+const SECRETS = '/api/v1/namespaces/app/secrets';
+const CLIENT_CA = `${SECRETS}/shop-client-ca`;
+const PEER_CA = `${SECRETS}/shop-peer-ca`;
+const CLAIM = { name: 'shop-0001-001-1', uid: 'uid-claim' };
+
+let server: FakeApiServer;
+let client: KubeClient;
+let store: CertificateStore;
+
+beforeEach(async () => {
+  server = new FakeApiServer();
+  await server.start();
+  client = new KubeClient({ config: server.config() });
+  store = new CertificateStore(worldOver(client), 'cluster.local');
+});
+
+afterEach(async () => {
+  client.close();
+  await server.stop();
+});
+
+function shop(uid: string): ClusterContext {
+  const view = viewCluster(created(), NOW);
+  if (view === null) throw new Error('the spec cannot be read');
+  return { ...view.context, uid };
+}
+
+function secret(path: string): KubeObject {
+  const found = server.object(path);
+  if (found === undefined) throw new Error(`there is no ${path}`);
+  return found;
+}
+
+function owners(path: string): readonly string[] {
+  return (secret(path).metadata.ownerReferences ?? []).map(({ uid }) => uid);
+}
+
+/** As Kubernetes does with what has other owners besides. */
+function deleteCluster(): void {
+  server.remove(SECRETS, 'shop-peer-ca');
+  const { metadata, ...rest } = secret(CLIENT_CA);
+  const left = metadata.ownerReferences?.filter(({ kind }) => kind !== 'MemoryCluster') ?? [];
+  server.put(SECRETS, { ...rest, metadata: { ...metadata, ownerReferences: left } });
+}
+
+async function makeFirst(): Promise<void> {
+  await store.makeCa(shop('uid-1'), 'peer', CLUSTER_ID);
+  await store.makeCa(shop('uid-1'), 'client', '');
+  await store.keepClientCa(shop('uid-1'), [CLAIM]);
+}
+
+test('who adopts the claims has the CA that clients know; it still lives as long as they do', async () => {
+  await makeFirst();
+  const before = stringAt(secret(CLIENT_CA), 'data', 'tls.crt');
+  expect(owners(CLIENT_CA)).toEqual(['uid-1', CLAIM.uid]);
+  deleteCluster();
+  await store.makeCa(shop('uid-2'), 'client', CLUSTER_ID);
+  expect(stringAt(secret(CLIENT_CA), 'data', 'tls.crt')).toBe(before);
+  expect(owners(CLIENT_CA)).toEqual(['uid-2', CLAIM.uid]);
+});
+
+test('who begins empty waits until the CA of before has gone with its claims', async () => {
+  await makeFirst();
+  deleteCluster();
+  await expect(store.makeCa(shop('uid-2'), 'client', '')).rejects.toMatchObject({
+    code: 'Leftover',
+  });
+  server.remove(SECRETS, 'shop-client-ca');
+  await store.makeCa(shop('uid-2'), 'client', '');
+  expect(owners(CLIENT_CA)).toEqual(['uid-2']);
+});
+
+test('a peer CA that was made before the id was named takes it over', async () => {
+  await store.makeCa(shop('uid-1'), 'peer', '');
+  const before = stringAt(secret(PEER_CA), 'data', 'tls.crt');
+  await store.makeCa(shop('uid-1'), 'peer', CLUSTER_ID);
+  expect(secret(PEER_CA).metadata.annotations).toEqual({ 'holdfast.dev/cluster-id': CLUSTER_ID });
+  expect(stringAt(secret(PEER_CA), 'data', 'tls.crt')).toBe(before);
+});

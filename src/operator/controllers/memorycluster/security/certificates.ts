@@ -1,0 +1,337 @@
+/**
+ * The certificates of a cluster, in Secrets: what is there, and making what is not. Two CAs: one for clients,
+ * one for members and the operator, whose Secret also keeps the cluster's id. Keys do not leave this file
+ * but into Secrets.
+ */
+import { randomUUID } from 'node:crypto';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { Parsed } from '#api/schema/parse.ts';
+import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { isLeftover, ownedBy } from '#kube/apply.ts';
+import type { MetadataPatch } from '#kube/apply.ts';
+import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
+import { controllerOf, splitKey } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { courierUri, createCa, issue, memberUri, operatorUri } from '#operator/pki/certificate.ts';
+import { inspect, isNamed, pairProblem, renewalReason } from '#operator/pki/inspect.ts';
+import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import {
+  ANNOTATIONS,
+  caSecretName,
+  memberDnsNames,
+  peerDnsNames,
+  peerTlsSecretName,
+  servingNames,
+  servingSecretName,
+} from '#api/names.ts';
+import type { Place } from '#api/names.ts';
+import { splitNames } from '#operator/resources/certificate-names.ts';
+import { caSecret, peerTlsSecret, servingSecret } from '#operator/resources/secrets.ts';
+import type { PemIdentity, PemPair } from '#operator/resources/secrets.ts';
+import type { Member } from '#operator/topology/members.ts';
+import type { ClaimReference } from '#operator/controllers/memorycluster/actions.ts';
+import type { OperatorIdentity } from '#operator/controllers/memorycluster/membership/member-pool.ts';
+import type {
+  CertificateFacts,
+  Certificates,
+} from '#operator/controllers/memorycluster/observed.ts';
+
+const OPERATOR_DAYS = 2;
+/** Longer than a courier may take. */
+const COURIER_DAYS = 2;
+const HALF = 0.5;
+const DAY_MS = 86_400_000;
+const MISSING: CertificateFacts = { renew: 'Missing', notAfter: null };
+
+/** The MemoryCluster that Secrets belong to. */
+type Owner = Pick<ClusterContext, 'namespace' | 'name' | 'uid'>;
+
+interface PeerCa extends PemPair {
+  readonly clusterId: string;
+}
+
+export class CertificateStore {
+  readonly #world: World;
+  readonly #clusterDomain: string;
+  /** Cluster key → uid. */
+  readonly #owners = new Map<string, string>();
+  readonly #identities = new Map<string, OperatorIdentity & { readonly renewAtMs: number }>();
+
+  constructor(world: World, clusterDomain: string) {
+    this.#world = world;
+    this.#clusterDomain = clusterDomain;
+  }
+
+  /**
+   * What is there for the cluster, and what has to be made anew.
+   *
+   * @param running those of `members` that clients may have been told of
+   */
+  async facts(
+    object: KubeObject,
+    cluster: Parsed<MemoryCluster>,
+    members: readonly Member[],
+    running: readonly Member[],
+  ): Promise<Certificates> {
+    const { name, namespace = '', uid = '' } = object.metadata;
+    this.#owners.set(`${namespace}/${name}`, uid);
+    const owner: Owner = { namespace, name, uid };
+    const peerCa = await this.#peerCa(owner);
+    const clientSecret = await this.#clientSecret(owner);
+    const clientCa = pairOf(clientSecret);
+    const place: Place = { name, namespace, clusterDomain: this.#clusterDomain };
+    const peers = new Map<string, CertificateFacts>();
+    for (const member of members) {
+      const secret = peerTlsSecretName(name, member.name);
+      const names = peerNames(place, member, peerCa?.clusterId ?? '');
+      peers.set(member.name, await this.#leaf(owner, secret, names, peerCa));
+    }
+    const spec = cluster.ok ? cluster.value.spec : null;
+    const hosts = memberDnsNames(place, running);
+    const names = namesOf([...servingNames(place, members), ...(spec?.tls.extraNames ?? [])]);
+    return {
+      peerCa: peerCa === null ? null : { clusterId: peerCa.clusterId },
+      clientCa:
+        clientCa === null
+          ? null
+          : { certificate: clientCa.certificate, keptBy: keepersOf(clientSecret) },
+      serving:
+        spec === null || !spec.tlsEnabled || spec.tls.secretName !== ''
+          ? { renew: null, notAfter: null }
+          : await this.#leaf(owner, servingSecretName(name), names, clientCa),
+      peers,
+      shown:
+        spec?.tlsEnabled === true ? await this.#shown(owner, spec.tls.secretName, hosts) : null,
+      given:
+        spec === null || !spec.tlsEnabled || spec.tls.secretName === ''
+          ? null
+          : await this.#given(namespace, spec.tls.secretName),
+    };
+  }
+
+  /** Makes a CA and creates its Secret; whoever was first decides. */
+  async makeCa(context: ClusterContext, ca: 'peer' | 'client', givenId: string): Promise<void> {
+    // Members and the operator know each other by the id; on the clients' CA it says whose claims keep it.
+    const clusterId = givenId === '' && ca === 'peer' ? randomUUID() : givenId;
+    const pair = await createCa(`${context.name} ${ca} CA`);
+    const manifest = caSecret(context, ca, pair);
+    const annotations = withoutEmpty({ [ANNOTATIONS.clusterId]: clusterId });
+    const body = { ...manifest, metadata: { ...manifest.metadata, annotations } };
+    try {
+      const made = await this.#world.client.create(body, 'holdfast-operator');
+      this.#world.secrets.wrote(made);
+    } catch (error) {
+      if (!isConflict(error)) throw error;
+      await this.#whoWasFirst(context, manifest, givenId);
+    }
+  }
+
+  /** `claims` own the clients' CA besides the cluster: Kubernetes deletes it with the last of its owners. */
+  async keepClientCa(context: ClusterContext, claims: readonly ClaimReference[]): Promise<void> {
+    const secret = await this.#clientSecret(context);
+    const { clusterId } = (await this.#peerCa(context)) ?? {};
+    if (secret === null || clusterId === undefined) return;
+    const owners = claims.map(({ name, uid }) => ({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      name,
+      uid,
+    }));
+    await this.#patch(secret, {
+      annotations: { [ANNOTATIONS.clusterId]: clusterId },
+      ownerReferences: [ownerReference(context), ...owners],
+    });
+  }
+
+  /** Issues the certificate of a member, or with `null` the one that clients see, which names `members`. */
+  async issue(
+    context: ClusterContext,
+    member: Member | null,
+    members: readonly Member[],
+  ): Promise<void> {
+    const { name } = context;
+    if (member === null) {
+      const ca = pairOf(await this.#clientSecret(context));
+      if (ca === null) return;
+      const { extraNames } = context.spec.tls;
+      const names = namesOf([...servingNames(context, members), ...extraNames]);
+      const pair = await issue({ ca, commonName: name, ...names });
+      await this.#write(context, servingSecret(context, { ...pair, ca: ca.certificate }));
+      return;
+    }
+    const ca = await this.#peerCa(context);
+    if (ca === null) return;
+    const names = peerNames(context, member, ca.clusterId);
+    const pair = await issue({ ca, commonName: member.name, ...names });
+    await this.#write(context, peerTlsSecret(context, member, { ...pair, ca: ca.certificate }));
+  }
+
+  /** The operator's own certificate for a cluster; made in memory, good for two days. */
+  async identity(cluster: string): Promise<OperatorIdentity | null> {
+    const uid = this.#owners.get(cluster) ?? '';
+    const ca = await this.#peerCa({ ...splitKey(cluster), uid });
+    if (ca === null) return null;
+    const kept = this.#identities.get(cluster);
+    if (
+      kept?.ca === ca.certificate &&
+      kept.clusterId === ca.clusterId &&
+      Date.now() < kept.renewAtMs
+    )
+      return kept;
+    const pair = await issue({
+      ca,
+      commonName: 'holdfast-operator',
+      uris: [operatorUri(ca.clusterId)],
+      days: OPERATOR_DAYS,
+    });
+    const identity = {
+      clusterId: ca.clusterId,
+      certificate: pair.certificate,
+      key: pair.key,
+      ca: ca.certificate,
+      renewAtMs: Date.now() + OPERATOR_DAYS * HALF * DAY_MS,
+    };
+    this.#identities.set(cluster, identity);
+    return identity;
+  }
+
+  /** A certificate for a courier that visits the members of a cluster; null while the cluster has no CA. */
+  async courier(owner: Owner): Promise<PemIdentity | null> {
+    const ca = await this.#peerCa(owner);
+    if (ca === null) return null;
+    const uris = [courierUri(ca.clusterId)];
+    const pair = await issue({ ca, commonName: 'holdfast-courier', uris, days: COURIER_DAYS });
+    return { ...pair, ca: ca.certificate };
+  }
+
+  forget(cluster: string): void {
+    this.#identities.delete(cluster);
+    this.#owners.delete(cluster);
+  }
+
+  /**
+   * Another replica's CA is as good as ours, under the id that is asked for. One that claims kept is taken over with
+   * their id, else it is about to go with them. Somebody else's Secret is in the way.
+   */
+  async #whoWasFirst(context: ClusterContext, manifest: Manifest, givenId: string): Promise<void> {
+    const { namespace, name } = manifest.metadata;
+    const live = await this.#world.secrets.read(namespace, name, 0);
+    if (live === null) return;
+    const id = live.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
+    if (ownedBy(context.uid)(live)) {
+      const annotations = { [ANNOTATIONS.clusterId]: givenId };
+      if (givenId !== '' && id !== givenId) await this.#patch(live, { annotations });
+      return;
+    }
+    const isKept = controllerOf(live) === undefined && keepersOf(live).length > 0;
+    if (isKept && id !== '' && id === givenId) {
+      const owners = live.metadata.ownerReferences ?? [];
+      await this.#patch(live, { ownerReferences: [ownerReference(context), ...owners] });
+      return;
+    }
+    if (isKept || isLeftover(live, manifest)) throw new LeftoverError('Secret', name);
+    throw new NameTakenError('Secret', name);
+  }
+
+  async #patch({ metadata }: KubeObject, change: Omit<MetadataPatch, 'uid'>): Promise<void> {
+    const { applier, secrets } = this.#world;
+    const { name, namespace = '', uid = '' } = metadata;
+    secrets.wrote(await applier.patchMetadata('Secret', namespace, name, { uid, ...change }));
+  }
+
+  async #write(context: ClusterContext, manifest: Manifest): Promise<void> {
+    const { applier, secrets } = this.#world;
+    const { namespace, name } = manifest.metadata;
+    const live = (await secrets.read(namespace, name, 0)) ?? undefined;
+    const { object } = await applier.apply(manifest, live, ownedBy(context.uid));
+    secrets.wrote(object);
+  }
+
+  async #peerCa(owner: Owner): Promise<PeerCa | null> {
+    const name = caSecretName(owner.name, 'peer');
+    const secret = await this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+    const clusterId = secret?.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
+    const pair = pairOf(secret);
+    return pair === null || clusterId === '' ? null : { ...pair, clusterId };
+  }
+
+  #clientSecret(owner: Owner): Promise<KubeObject | null> {
+    const name = caSecretName(owner.name, 'client');
+    return this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+  }
+
+  async #leaf(
+    owner: Owner,
+    name: string,
+    names: Names,
+    ca: PemPair | null,
+  ): Promise<CertificateFacts> {
+    const secret = await this.#world.secrets.readOwned(owner.namespace, name, owner.uid);
+    const pair = pairOf(secret);
+    if (ca === null || pair === null) return MISSING;
+    const renew = renewalReason(pair.certificate, names, ca.certificate, Date.now());
+    const trusts = secretText(secret, 'ca.crt').includes(ca.certificate.trim());
+    if (renew === 'Unreadable') return { renew, notAfter: null };
+    const notAfter = inspect(pair.certificate).notAfter.toISOString();
+    return { renew: renew ?? (trusts ? null : 'OtherIssuer'), notAfter };
+  }
+
+  /** @param given the user's own Secret, or '' */
+  async #shown(
+    { namespace, name, uid }: Owner,
+    given: string,
+    hosts: readonly string[],
+  ): Promise<Certificates['shown']> {
+    const { secrets } = this.#world;
+    const secret =
+      given === ''
+        ? await secrets.readOwned(namespace, servingSecretName(name), uid)
+        : await secrets.read(namespace, given, REFERENCED_SECRET_MS);
+    try {
+      const facts = inspect(secretText(secret, 'tls.crt'));
+      const namesMembers = hosts.length > 0 && hosts.every((host) => isNamed(facts, host));
+      return { namesMembers, notAfter: facts.notAfter.toISOString() };
+    } catch {
+      return null;
+    }
+  }
+
+  async #given(namespace: string, name: string): Promise<Certificates['given']> {
+    const secret = await this.#world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
+    if (secret === null) return { problem: 'SecretNotFound', ca: '' };
+    const pair = pairOf(secret);
+    const ca = secretText(secret, 'ca.crt');
+    if (pair !== null && pairProblem(pair, ca) === null) return { problem: null, ca };
+    return { problem: 'SecretInvalid', ca: '' };
+  }
+}
+
+interface Names {
+  readonly dnsNames: readonly string[];
+  readonly ipAddresses: readonly string[];
+  readonly uris: readonly string[];
+}
+
+function peerNames(place: Place, member: Pick<Member, 'name'>, clusterId: string): Names {
+  return { dnsNames: peerDnsNames(place, member), ipAddresses: [], uris: [memberUri(clusterId)] };
+}
+
+/** accept.ts says which names are left out. */
+function namesOf(names: readonly string[]): Names {
+  const { dnsNames, ipAddresses } = splitNames(names);
+  return { dnsNames, ipAddresses, uris: [] };
+}
+
+/** uids of the claims that own `secret`. */
+function keepersOf(secret: KubeObject | null): readonly string[] {
+  const owners = secret?.metadata.ownerReferences ?? [];
+  return owners.filter(({ kind }) => kind === 'PersistentVolumeClaim').map(({ uid }) => uid);
+}
+
+function pairOf(secret: KubeObject | null): PemPair | null {
+  const certificate = secretText(secret, 'tls.crt');
+  const key = secretText(secret, 'tls.key');
+  return certificate === '' || key === '' ? null : { certificate, key };
+}

@@ -1,0 +1,44 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SecretReader } from '#operator/controllers/secrets.ts';
+import { WATCHED } from '#operator/controllers/context.ts';
+import type { WatchedKind } from '#operator/controllers/context.ts';
+import { Cache } from '#kube/cache.ts';
+import { KubeClient } from '#kube/client.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { aclFacts } from './observe-acl.ts';
+
+const USERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/users';
+const server = new FakeApiServer();
+let client: KubeClient;
+
+beforeAll(async () => {
+  await server.start();
+  client = new KubeClient({ config: server.config() });
+});
+
+afterAll(async () => {
+  client.close();
+  await server.stop();
+});
+
+test('a user is gone when the API server says so, not when a cache has not seen it yet', async () => {
+  const caches = Object.fromEntries(WATCHED.map((kind) => [kind, new Cache()])) as Record<
+    WatchedKind,
+    Cache
+  >;
+  const world = { client, caches, secrets: new SecretReader(client) };
+  server.put(USERS, {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'User',
+    metadata: { name: 'there', namespace: 'app', uid: 'u1' },
+    spec: { accessString: 'on ~* +@all', authenticationMode: { type: 'no-password' } },
+  });
+  const setting = { on: true, passwordSha256: [], noPassword: true, accessString: 'on ~* +@all' };
+  const users = ['there', 'gone'].map((name) => ({ ...setting, name, uid: 'u1' }));
+  const kept = { revision: 1, users, parameters: {} };
+  expect(await aclFacts(world, 'app', 'my-acl', kept)).toEqual({
+    state: 'missing',
+    name: 'my-acl',
+    users: [{ name: 'there', uid: 'u1', setting: { ...setting, name: 'there' } }],
+  });
+});

@@ -1,0 +1,115 @@
+/**
+ * What metrics say of each MemoryCluster.
+ *
+ * Invariant: a series is there only while what it tells of is there, and ought to be as it says: nobody shall be woken
+ * for a cluster that is deleted, suspended or not formed yet.
+ */
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+
+type Labels = Readonly<Record<string, string>>;
+
+interface Series {
+  readonly name: MetricName;
+  readonly labels: Labels;
+  readonly value: number;
+}
+
+export class ClusterGauges {
+  readonly #metrics: Pick<Metrics, 'set' | 'drop'>;
+  readonly #published = new Map<string, readonly Series[]>();
+
+  constructor(metrics: Pick<Metrics, 'set' | 'drop'>) {
+    this.#metrics = metrics;
+  }
+
+  publish(
+    key: string,
+    { metadata }: Pick<KubeObject, 'metadata'>,
+    status: MemoryClusterStatus,
+    snapshots: readonly Pick<SnapshotFacts, 'completedAt' | 'verifiedAt'>[],
+    wantedShards: number | null = null,
+  ): void {
+    const { name, namespace = '', deletionTimestamp } = metadata;
+    const labels = { namespace, memorycluster: name };
+    const series = [
+      ...standing(status, labels),
+      ...backups(snapshots, labels),
+      ...(wantedShards === null
+        ? []
+        : [{ name: 'memorycluster_wanted_shards', labels, value: wantedShards } as const]),
+      ...(deletionTimestamp === undefined ? expected(status, labels) : []),
+    ];
+    this.#replace(key, series);
+  }
+
+  forget(key: string): void {
+    this.#replace(key, []);
+    this.#published.delete(key);
+  }
+
+  #replace(key: string, series: readonly Series[]): void {
+    const kept = new Set(series.map(idOf));
+    for (const old of this.#published.get(key) ?? []) {
+      if (!kept.has(idOf(old))) this.#metrics.drop(old.name, old.labels);
+    }
+    for (const { name, labels, value } of series) this.#metrics.set(name, labels, value);
+    this.#published.set(key, series);
+  }
+}
+
+function idOf({ name, labels }: Series): string {
+  return `${name} ${JSON.stringify(labels)}`;
+}
+
+function standing(status: MemoryClusterStatus, labels: Labels): Series[] {
+  const is = (type: string): number => (conditionOf(status, type)?.status === 'True' ? 1 : 0);
+  const [serving = 0, all = 0] = (status.ready ?? '0/0').split('/').map(Number);
+  const shards = 'memorycluster_shards';
+  return [
+    { name: 'memorycluster_ready', labels, value: is('Ready') },
+    { name: 'memorycluster_stalled', labels, value: is('Stalled') },
+    { name: shards, labels: { ...labels, ready: 'true' }, value: serving },
+    { name: shards, labels: { ...labels, ready: 'false' }, value: all - serving },
+  ];
+}
+
+function backups(
+  snapshots: readonly Pick<SnapshotFacts, 'completedAt' | 'verifiedAt'>[],
+  labels: Labels,
+): Series[] {
+  const completed = newest(snapshots.map(({ completedAt }) => completedAt));
+  const verified = newest(snapshots.map(({ verifiedAt }) => verifiedAt));
+  return [
+    { name: 'memorycluster_backup_timestamp_seconds', labels, value: completed },
+    { name: 'memorycluster_backup_verified_timestamp_seconds', labels, value: verified },
+  ];
+}
+
+/** What has to be so while somebody wants the cluster to serve. */
+function expected(status: MemoryClusterStatus, labels: Labels): Series[] {
+  if (conditionOf(status, 'Ready')?.reason === 'Suspended') return [];
+  const series: Series[] = [];
+  for (const { name: shard, state } of status.shards) {
+    if (state === 'creating' || state === 'deleting') continue;
+    const value = state === 'unavailable' ? 0 : 1;
+    series.push({ name: 'memorycluster_shard_serving', labels: { ...labels, shard }, value });
+  }
+  const backup = conditionOf(status, 'BackupHealthy')?.status ?? 'Unknown';
+  if (backup !== 'Unknown') {
+    const value = backup === 'True' ? 1 : 0;
+    series.push({ name: 'memorycluster_backup_healthy', labels, value });
+  }
+  return series;
+}
+
+function conditionOf({ conditions }: MemoryClusterStatus, type: string) {
+  return conditions.find((condition) => condition.type === type);
+}
+
+/** Of times in RFC 3339 ('' for none) the last, in seconds; 0 when there is none. */
+function newest(times: readonly string[]): number {
+  return Math.max(0, ...times.map((time) => (time === '' ? 0 : Date.parse(time) / 1000)));
+}

@@ -1,0 +1,198 @@
+/** Why a member does not run is said in Kubernetes' own words. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { KubeClient } from '#kube/client.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
+import { Warnings } from '#kube/warnings.ts';
+import type {
+  MemberFacts,
+  Observed,
+  Trouble,
+} from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  created,
+  NOW,
+  running,
+  serving,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+import { MOUNTED_MS, ofContainers, SETTLED_MS, Troubles } from './pod-failures.ts';
+
+let server: FakeApiServer;
+let client: KubeClient;
+let nowMs: number;
+let troubles: Troubles;
+
+beforeEach(async () => {
+  server = new FakeApiServer();
+  await server.start();
+  client = new KubeClient({ config: server.config() });
+  nowMs = 0;
+  troubles = new Troubles(new Warnings(client, () => nowMs), () => nowMs);
+});
+
+afterEach(async () => {
+  client.close();
+  await server.stop();
+});
+
+function waiting(reason: string, message: string): KubeObject {
+  const terminated = { reason: 'Error', exitCode: 1 };
+  const status = { state: { waiting: { reason, message } }, lastState: { terminated } };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'shop-0001-001-0' },
+    status: { phase: 'Pending', containerStatuses: [status] },
+  };
+}
+
+test.each([
+  ['ErrImagePull', 'not found', 'ImageUnavailable', 'not found'],
+  [
+    'ImagePullBackOff',
+    'Back-off pulling image "x"',
+    'ImageUnavailable',
+    'Back-off pulling image "x"',
+  ],
+  ['ErrImageNeverPull', '', 'ImageUnavailable', 'ErrImageNeverPull'],
+  ['CreateContainerConfigError', 'no such user', 'ContainerFailing', 'no such user'],
+  [
+    'CrashLoopBackOff',
+    'back-off 40s',
+    'ContainerFailing',
+    'it ends soon after each start: Error, exit code 1',
+  ],
+])('a container that waits for %s is a trouble', (word, said, reason, message) => {
+  expect(ofContainers(waiting(word, said))).toEqual({ reason, message });
+});
+
+test('a container that is being made is none', () => {
+  expect(ofContainers(waiting('ContainerCreating', ''))).toBeNull();
+});
+
+/** An Event about an object, as the API server lists it. */
+function warn(name: string, note: string, eventTime: string): void {
+  server.put('/apis/events.k8s.io/v1/namespaces/app/events', {
+    apiVersion: 'events.k8s.io/v1',
+    kind: 'Event',
+    metadata: { name: `${name}.${eventTime}` },
+    eventTime,
+    note,
+  });
+}
+
+/** What is found once it has lasted, and was not found before. */
+async function found(
+  observed: Observed,
+  pods: ReadonlyMap<string, KubeObject>,
+): Promise<readonly Trouble[]> {
+  const members = [...observed.members.values()].map(
+    (facts): MemberFacts => ({ ...facts, status: null }),
+  );
+  const around = { cluster: 'app/shop', pods, live: observed.live };
+  expect(await troubles.find(members, around)).toEqual([]);
+  expect(server.requests).toEqual([]);
+  nowMs = SETTLED_MS;
+  return troubles.find(members, around);
+}
+
+test('no pod: the last Warning about the StatefulSet says why; at most three are asked about', async () => {
+  warn('one', 'create Pod failed: exceeded quota: old', '2026-01-01T00:00:00.000000Z');
+  warn('two', 'create Pod failed: exceeded quota: new', '2026-01-01T00:01:00.000000Z');
+  const spec = { numShards: 5 };
+  const all = await found(running({ spec }), new Map());
+  expect(all).toHaveLength(3);
+  expect(all[0]).toEqual({
+    member: 'shop-0001-001',
+    reason: 'PodRefused',
+    message: 'create Pod failed: exceeded quota: new',
+  });
+  expect(server.requests.map(({ query }) => query.get('fieldSelector'))).toEqual(
+    ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'].map(
+      (name) => `regarding.kind=StatefulSet,regarding.name=${name},type=Warning`,
+    ),
+  );
+});
+
+test('a pod whose claim gets no volume: the Warning about the claim says why', async () => {
+  warn('one', 'storageclass "absent" not found', '2026-01-01T00:00:00.000000Z');
+  const observed = running();
+  const live = new Map(observed.live);
+  const name = 'PersistentVolumeClaim/shop-0001-001-1';
+  const claim = live.get(name);
+  if (claim === undefined) throw new Error('there is no claim');
+  live.set(name, { ...claim, status: { phase: 'Pending' } });
+  const volume = { persistentVolumeClaim: { claimName: 'shop-0001-001-1' } };
+  const pod = { ...waiting('', ''), spec: { volumes: [volume] } };
+  const [trouble] = await found({ ...observed, live }, new Map([['shop-0001-001-0', pod]]));
+  expect(trouble).toEqual({
+    member: 'shop-0001-001',
+    reason: 'VolumeUnavailable',
+    message: 'storageclass "absent" not found',
+  });
+});
+
+test('what a node refuses at first is told only when it lasts', async () => {
+  warn('one', 'MountVolume.SetUp failed: secret "x" not found', '2026-01-01T00:00:00.000000Z');
+  const pod = { ...waiting('ContainerCreating', ''), spec: { nodeName: 'node-a' } };
+  const pods = new Map([['shop-0001-001-0', pod]]);
+  expect(await found({ ...running(), live: new Map() }, pods)).toEqual([]);
+  nowMs = MOUNTED_MS;
+  const members = [...running().members.values()].map((facts) => ({ ...facts, status: null }));
+  const [trouble] = await troubles.find(members, { cluster: 'app/shop', pods, live: new Map() });
+  expect(trouble).toMatchObject({
+    reason: 'ContainerFailing',
+    message: expect.stringContaining('secret'),
+  });
+});
+
+test('where Events may not be read nothing is known, and nothing fails', async () => {
+  server.fault = (_, response) => {
+    response.writeHead(403).end('{}');
+    return 'handled';
+  };
+  expect(await found(running(), new Map())).toEqual([]);
+});
+
+test('the trouble stands in Stalled with its member', () => {
+  const message = 'pull access denied';
+  const trouble = { member: 'shop-0001-001', reason: 'ImageUnavailable', message } as const;
+  const { status, events } = plan({ ...running(), troubles: [trouble] }, NOW);
+  expect(status.conditions.find(({ type }) => type === 'Stalled')).toMatchObject({
+    reason: 'ImageUnavailable',
+    message: 'shop-0001-001 does not run: pull access denied',
+  });
+  expect(events.map(({ reason }) => reason)).toContain('ImageUnavailable');
+});
+
+test('a cluster that admits nobody is not Ready, whether its ACL is missing or empty', () => {
+  const off = { name: 'default', on: false, passwordSha256: [], noPassword: false };
+  const settings = { revision: 1, users: [{ ...off, accessString: 'off -@all' }], parameters: {} };
+  const missing = { state: 'missing', name: 'gone', users: [] } as const;
+  for (const acl of [missing, { state: 'found', name: 'none', users: [] } as const]) {
+    const base = serving();
+    const { cluster, object } = created({ spec: { aclName: acl.name }, generation: 2 });
+    const { status } = plan({ ...base, cluster, object, acl, settings }, NOW);
+    const ready = status.conditions.find(({ type }) => type === 'Ready');
+    expect(ready).toMatchObject({ status: 'False', reason: 'NobodyAdmitted' });
+    expect(ready?.message).toContain(`ACL ${acl.name}`);
+    expect(status.phase).toBe('available');
+  }
+});
+
+test.each([
+  ["1 Insufficient memory, 2 node(s) didn't match Pod's node affinity/selector", 'Unschedulable'],
+  ["3 node(s) didn't match Pod's node affinity/selector", 'ZoneUnavailable'],
+])('a pod that finds no node (%s): %s, with the words of the scheduler', (said, reason) => {
+  const observed = running();
+  const name = 'shop-0001-001';
+  const facts = observed.members.get(name);
+  const pod = facts?.pod ?? null;
+  if (facts === undefined || pod === null) throw new Error('it has no pod');
+  const full = { ...facts, status: null, pod: { ...pod, unschedulable: said } };
+  const members = new Map(observed.members).set(name, full);
+  const { conditions } = plan({ ...observed, members }, NOW).status;
+  const stalled = conditions.find(({ type }) => type === 'Stalled');
+  expect(stalled).toMatchObject({ reason, message: expect.stringContaining(said) });
+});

@@ -1,0 +1,118 @@
+/**
+ * Why members do not run, in Kubernetes' own words: from the status of their pods where it stands there, else
+ * from Events about the StatefulSet, the claim or the pod.
+ */
+import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { Warnings } from '#kube/warnings.ts';
+import { podName } from '#api/names.ts';
+import type { MemberFacts, Trouble } from '#operator/controllers/memorycluster/observed.ts';
+
+/** What passes within this time is a start like any other. */
+export const SETTLED_MS = 10_000;
+/** The same of a pod that has a node: volumes and Secrets are mostly refused at the first try there. */
+export const MOUNTED_MS = 30_000;
+/** One explains the others mostly, and each is a request. */
+const MOST_ASKED = 3;
+
+/** What is known of one cluster. */
+export interface Surroundings {
+  /** `namespace/name`. */
+  readonly cluster: string;
+  readonly pods: ReadonlyMap<string, KubeObject>;
+  /** Owned objects by `Kind/name`. */
+  readonly live: ReadonlyMap<string, KubeObject>;
+}
+
+export class Troubles {
+  readonly #warnings: Warnings;
+  readonly #nowMs: () => number;
+  /** Since when members are silent, by `namespace/cluster/member`. */
+  readonly #silentSinceMs = new Map<string, number>();
+
+  constructor(warnings: Warnings, nowMs: () => number = () => performance.now()) {
+    this.#warnings = warnings;
+    this.#nowMs = nowMs;
+  }
+
+  /** The troubles of the first members that have any, in the order of `members`. */
+  async find(members: Iterable<MemberFacts>, around: Surroundings): Promise<readonly Trouble[]> {
+    const nowMs = this.#nowMs();
+    const troubles: Trouble[] = [];
+    for (const { name, status } of members) {
+      const key = `${around.cluster}/${name}`;
+      if (status !== null) {
+        this.#silentSinceMs.delete(key);
+        continue;
+      }
+      const sinceMs = this.#silentSinceMs.get(key) ?? nowMs;
+      this.#silentSinceMs.set(key, sinceMs);
+      if (troubles.length === MOST_ASKED) continue;
+      const pod = around.pods.get(podName(name));
+      const trouble =
+        ofContainers(pod) ?? (await this.#ofEvents(name, pod, around, nowMs - sinceMs));
+      if (trouble !== null) troubles.push({ member: name, ...trouble });
+    }
+    return troubles;
+  }
+
+  /** The cluster is gone. */
+  forget(cluster: string): void {
+    for (const key of this.#silentSinceMs.keys()) {
+      if (key.startsWith(`${cluster}/`)) this.#silentSinceMs.delete(key);
+    }
+  }
+
+  async #ofEvents(
+    member: string,
+    pod: KubeObject | undefined,
+    { cluster, live }: Surroundings,
+    silentMs: number,
+  ): Promise<Omit<Trouble, 'member'> | null> {
+    if (silentMs < SETTLED_MS) return null;
+    const { namespace } = splitKey(cluster);
+    if (pod === undefined) {
+      if (!live.has(`StatefulSet/${member}`)) return null;
+      const message = await this.#warnings.about('StatefulSet', namespace, member);
+      return message === '' ? null : { reason: 'PodRefused', message };
+    }
+    if (stringAt(pod, 'status', 'phase') !== 'Pending') return null;
+    for (const claim of claimsOf(pod)) {
+      if (stringAt(live.get(`PersistentVolumeClaim/${claim}`), 'status', 'phase') !== 'Pending') {
+        continue;
+      }
+      const message = await this.#warnings.about('PersistentVolumeClaim', namespace, claim);
+      if (message !== '') return { reason: 'VolumeUnavailable', message };
+    }
+    if (stringAt(pod, 'spec', 'nodeName') === '' || silentMs < MOUNTED_MS) return null;
+    const message = await this.#warnings.about('Pod', namespace, pod.metadata.name);
+    return message === '' ? null : { reason: 'ContainerFailing', message };
+  }
+}
+
+export function claimsOf(pod: KubeObject): readonly string[] {
+  return listAt(pod, 'spec', 'volumes')
+    .map((volume) => stringAt(volume, 'persistentVolumeClaim', 'claimName'))
+    .filter((name) => name !== '');
+}
+
+/** What the kubelet says of containers that it cannot start. */
+export function ofContainers(pod: KubeObject | undefined): Omit<Trouble, 'member'> | null {
+  for (const container of listAt(pod, 'status', 'containerStatuses')) {
+    const reason = stringAt(container, 'state', 'waiting', 'reason');
+    const message = stringAt(container, 'state', 'waiting', 'message');
+    if (/Image|Registry|Signature/.test(reason)) {
+      return { reason: 'ImageUnavailable', message: message || reason };
+    }
+    if (reason === 'CrashLoopBackOff') {
+      // Its message holds a waiting time, which moves.
+      const ended = fieldAt(container, 'lastState', 'terminated');
+      const how = `${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
+      return { reason: 'ContainerFailing', message: `it ends soon after each start: ${how}` };
+    }
+    if (reason.endsWith('Error')) {
+      return { reason: 'ContainerFailing', message: message || reason };
+    }
+  }
+  return null;
+}

@@ -1,0 +1,256 @@
+/** The status of a MemoryCluster, from what was observed and planned. Only what changes on events. Pure. */
+import { inactiveParameters } from '#node/config/parameters.ts';
+import { inactiveFields } from '#api/inactive.ts';
+import { mergeConditions } from '#api/conditions/conditions.ts';
+import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
+import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import { replicaSelector, selectorText } from '#operator/resources/manifest.ts';
+import { clientHost, connectionSecretName } from '#api/names.ts';
+import { reachableFrom } from '#operator/resources/policies.ts';
+import { primaryHost } from '#operator/resources/services.ts';
+import { type Member, shardName } from '#operator/topology/members.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { endedCommands, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { isBootstrapped, judgeAll, ready, unreadable } from './conditions.ts';
+import type { Findings } from './conditions.ts';
+import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
+import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
+import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
+
+/** @param now RFC 3339 */
+export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
+  const generation = observed.object.metadata.generation ?? 0;
+  const before = observed.previous;
+  const kept = before ?? { shards: [], inactiveFields: [], commands: [], conditions: [] };
+  const intents = unreadable(observed);
+  const others = kept.conditions.filter(
+    ({ type }) => !intents.some((intent) => intent.type === type),
+  );
+  const merged = mergeConditions<typeof CLUSTER_CONDITIONS>(
+    kept.conditions,
+    intents,
+    generation,
+    now,
+  );
+  return { ...kept, observedGeneration: generation, conditions: [...merged, ...others] };
+}
+
+/** @param now RFC 3339 */
+export function report(findings: Findings, now: string): MemoryClusterStatus {
+  const { view, settings, orders, rollout, spread, deletion } = findings;
+  const { observed, context, intent } = view;
+  const { spec } = context;
+  const { previous } = observed;
+  const generation = observed.object.metadata.generation ?? 0;
+  const outdated = new Set([...rollout.outdated, ...rollout.returning]);
+  const shards = view.shards.map((shard) => reportShard(view, shard, outdated));
+  const first = view.shards.find(({ leaving }) => !leaving);
+  const failover = lastFailover(view, shards, now);
+  const primary = primaryHost(context);
+  const { heldBy } = deletion;
+  const deleting =
+    observed.object.metadata.deletionTimestamp !== undefined && heldBy !== 'protection';
+  return {
+    observedGeneration: generation,
+    phase: !deleting ? phaseOf(findings) : heldBy === 'snapshot' ? 'snapshotting' : 'deleting',
+    ...(view.clusterId === '' ? {} : { clusterId: view.clusterId }),
+    endpoint: { address: clientHost(context), port: spec.port },
+    ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),
+    connectionSecretName: connectionSecretName(context.name),
+    reachableFrom: reachableFrom(context),
+    ...(intent.waits ? {} : { effective: effective(findings) }),
+    availabilityMode: spread.availabilityMode,
+    ready: `${view.shards.filter((shard) => shard.serves).length}/${view.shards.length}`,
+    selector: selectorText(replicaSelector(context.name, first?.name ?? shardName(1))),
+    shards,
+    acl: {
+      name: spec.aclName,
+      appliedRevision: settings.applied,
+      desiredRevision: settings.settings.revision,
+    },
+    ...certificates(view),
+    ...pendingUpdates(findings, now),
+    ...reportRestore(observed),
+    inactiveFields: [...inactiveFields(spec), ...inactiveParameters(spec.parameters)],
+    commands: commandsRun(findings, now),
+    ...(orders.running.length === 0 ? {} : { runningCommands: orders.running }),
+    ...(failover === undefined ? {} : { lastFailover: failover }),
+    conditions: mergeConditions<typeof CLUSTER_CONDITIONS>(
+      previous?.conditions ?? [],
+      judgeAll(findings, now),
+      generation,
+      now,
+    ),
+  };
+}
+
+function commandsRun(
+  { view, orders, upgrade }: Findings,
+  time: string,
+): MemoryClusterStatus['commands'] {
+  const before = view.observed.previous?.commands ?? [];
+  const ended = [
+    ...orders.ended,
+    ...endedCommands(view),
+    ...endedRecoveries(view),
+    ...(upgrade.command === null ? [] : [upgrade.command]),
+  ];
+  if (ended.length === 0) return before;
+  const runs = ended.map(({ name, token, result }) => ({ name, token, result, time }));
+  return lastCommands([...before, ...runs]);
+}
+
+function effective({
+  view,
+  rollout,
+  upgrade,
+}: Findings): NonNullable<MemoryClusterStatus['effective']> {
+  const { context, intent, memory } = view;
+  const { spec } = context;
+  const accepted = {
+    numShards: spec.numShards,
+    numReplicasPerShard: spec.numReplicasPerShard,
+    image: upgrade.image,
+    maintenanceWindow: intent.maintenanceWindow,
+    engineVersion: spec.engineVersion,
+    resources: intent.resources.data,
+    maxmemoryBytes: memory.maxmemoryBytes,
+    storageSize: spec.storage.size,
+    zoneSpread: intent.zoneSpread,
+    durability: spec.durability,
+  };
+  if (rollout.held.length === 0) return accepted;
+  // What waits is not in force: so it can be taken back, and less memory is judged anew until the day that it begins.
+  const { image, engineVersion, resources, maxmemoryBytes, durability } = {
+    ...accepted,
+    ...view.observed.previous?.effective,
+  };
+  return { ...accepted, image, engineVersion, resources, maxmemoryBytes, durability };
+}
+
+function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> {
+  const { view, orders, rollout } = findings;
+  const { previous } = view.observed;
+  if (view.intent.waits) return 'create-failed';
+  if (!hasServed(previous) && !view.settled.every((shard) => shard.serves)) {
+    return (view.restoration?.trouble ?? '') === '' ? 'creating' : 'restore-failed';
+  }
+  const { reason } = ready(findings);
+  if (reason === 'MembersUnknown' && previous?.phase !== undefined) return previous.phase;
+  if (reason === 'ShardUnavailable' || reason === 'Suspended') return 'unavailable';
+  const isChanging =
+    rollout.outdated.length + rollout.returning.length + orders.running.length > 0 ||
+    view.shards.some(isReshaping) ||
+    isResharding(view);
+  return isChanging ? 'updating' : 'available';
+}
+
+function reportShard(
+  view: ClusterView,
+  shard: ShardView,
+  outdated: ReadonlySet<string>,
+): ShardStatus {
+  const { observed } = view;
+  const before = observed.previous?.shards.find(({ name }) => name === shard.name);
+  const bootstrapped = isBootstrapped(shard);
+  const healthy = shard.present.every(({ name }) => isHealthy(observed.members.get(name)));
+  const state = shard.leaving
+    ? 'deleting'
+    : !bootstrapped
+      ? 'creating'
+      : !shard.serves
+        ? 'unavailable'
+        : healthy
+          ? 'available'
+          : 'degraded';
+  const term = shard.primary?.status.term ?? before?.term;
+  const primary = shard.primary?.name ?? before?.primary;
+  const slots = shard.primary?.status.slots ?? before?.slots ?? [];
+  return {
+    name: shard.name,
+    slots,
+    state,
+    bootstrapped,
+    // The last known one while there is none, so that the next one is noticed as a failover.
+    ...(primary === undefined ? {} : { primary }),
+    ...(term === undefined ? {} : { term }),
+    members: shard.members.map((member) => {
+      const reported = reportMember(view, shard, member, before);
+      if (member.leaving === true) return { ...reported, state: 'deleting' };
+      return outdated.has(member.name) ? { ...reported, state: 'updating' } : reported;
+    }),
+  };
+}
+
+function reportMember(
+  view: ClusterView,
+  shard: ShardView,
+  member: Member,
+  shardBefore: ShardStatus | undefined,
+): MemberStatus {
+  const { name, kind } = member;
+  const facts = view.observed.members.get(name);
+  const before = shardBefore?.members.find((other) => other.name === name);
+  const status = facts?.status ?? null;
+  const memberId = status?.memberId ?? before?.memberId;
+  const zone = facts?.pod?.zone || before?.zone;
+  return {
+    name,
+    kind,
+    ...(memberId === undefined ? {} : { memberId }),
+    ...(status === null ? {} : { role: status.role }),
+    ...(zone === undefined ? {} : { zone }),
+    voter: memberId !== undefined && shard.voters.includes(memberId),
+    state: memberState(view, member, before),
+  };
+}
+
+function memberState(
+  view: ClusterView,
+  member: Member,
+  before: MemberStatus | undefined,
+): MemberStatus['state'] {
+  const facts = view.observed.members.get(member.name);
+  if (isHealthy(facts)) return 'available';
+  // It runs on: its shard is degraded, and `StorageFits` says why.
+  if (hasFullDisk(facts) && before?.voter === true) return 'available';
+  const answers = (facts?.status ?? null) !== null;
+  if (answers || before === undefined || before.state === 'creating') return 'creating';
+  return 'unreachable';
+}
+
+function certificates(view: ClusterView): Pick<MemoryClusterStatus, 'certificates'> {
+  const { serving, peers, given } = view.observed.certificates;
+  const ends = [...peers.values()].flatMap(({ notAfter }) => (notAfter === null ? [] : [notAfter]));
+  const [peerNotAfter] = ends.toSorted();
+  const servingNotAfter = view.context.spec.tlsEnabled && given === null ? serving.notAfter : null;
+  return {
+    certificates: {
+      ...(servingNotAfter === null ? {} : { servingNotAfter }),
+      ...(peerNotAfter === undefined ? {} : { peerNotAfter }),
+    },
+  };
+}
+
+/** A shard's primary is another than before: planned when the old one is still fine. */
+function lastFailover(
+  view: ClusterView,
+  shards: readonly ShardStatus[],
+  now: string,
+): MemoryClusterStatus['lastFailover'] {
+  const { previous, members } = view.observed;
+  for (const shard of shards) {
+    const was = previous?.shards.find(({ name }) => name === shard.name)?.primary;
+    if (was === undefined || shard.primary === undefined || was === shard.primary) continue;
+    const old = members.get(was);
+    const isPlanned = isHealthy(old) || hasFullDisk(old) || old?.pod?.deleting === true;
+    const cause = isPlanned ? 'HandOver' : 'PrimaryLost';
+    return { shard: shard.name, cause, time: now };
+  }
+  return previous?.lastFailover;
+}

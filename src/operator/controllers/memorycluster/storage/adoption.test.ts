@@ -1,0 +1,225 @@
+/** A cluster deleted and made again with the same name: its data is reached by its id, and never formed over. */
+import { expect, test } from 'vitest';
+import type { MemberStatus } from '#admin-client/wire.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  CLUSTER_ID,
+  created,
+  inShort,
+  news,
+  NOW,
+  openSettings,
+  serving,
+  withApplied,
+  withChangedClaims,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const OTHER_ID = '5f0c0000-0000-4000-8000-000000000002';
+const adopting = { storage: { adoptClusterId: CLUSTER_ID } };
+
+function condition(observed: Observed, type: string) {
+  return plan(observed, NOW).status.conditions.find((candidate) => candidate.type === type);
+}
+
+/** The cluster was deleted and is made again: of what `before` had only the claims are there. */
+function madeAgain(spec: object, before = serving()): Observed {
+  const claims = [...before.live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
+  return { ...created({ spec }), live: new Map(claims) };
+}
+
+/** Members run on the adopted volumes of `before` and lead themselves; nobody has given them a record. */
+function running(before = serving({}, 7)): Observed {
+  const again = madeAgain(adopting, before);
+  const { certificates, members } = before;
+  const issued = { ...again, certificates, settings: openSettings(1) };
+  return { ...withApplied(issued, plan(issued, NOW).actions), members };
+}
+
+test('claims of a deleted cluster are in the way, and the message names both ways out', () => {
+  const result = condition(madeAgain({}), 'Stalled');
+  expect(result).toMatchObject({
+    reason: 'ForeignVolume',
+    message:
+      'the claims shop-0001-001-1, shop-0001-002-1, shop-0001-l01-1 hold the data of the cluster ' +
+      `${CLUSTER_ID}: set storage.adoptClusterId to ${CLUSTER_ID} to go on with it, or delete the claims ` +
+      'to begin empty',
+  });
+  const actions = inShort(plan(madeAgain({ storage: { size: '1Mi' } }), NOW));
+  expect(actions.filter((line) => /make-ca|Claim|StatefulSet/.test(line))).toEqual([]);
+});
+
+test('an adopting cluster gets its CA for the id of the claims, also in place of one for another id', () => {
+  const again = madeAgain(adopting);
+  const makeCa = { type: 'make-ca', ca: 'peer', clusterId: CLUSTER_ID };
+  expect(plan(again, NOW).actions).toContainEqual(makeCa);
+  const { certificates } = serving();
+  const before = { ...again, certificates: { ...certificates, peerCa: { clusterId: OTHER_ID } } };
+  expect(plan(before, NOW).actions).toContainEqual(makeCa);
+  expect(news(plan(before, NOW)).filter((line) => line.includes('StatefulSet'))).toEqual([]);
+  expect(news(plan({ ...again, certificates }, NOW))).toContain('apply StatefulSet shop-0001-001');
+});
+
+test('the CA that clients know lives as long as the claims, and is taken over with them', () => {
+  const base = serving();
+  const withUids = withChangedClaims(base, (claim) => {
+    const { metadata } = claim;
+    return { ...claim, metadata: { ...metadata, uid: `uid-${metadata.name}` } };
+  });
+  expect(news(plan(withUids, NOW))).toEqual(['keep-ca shop-0001-001-1 shop-0001-002-1']);
+  const keptBy = ['uid-shop-0001-001-1', 'uid-shop-0001-002-1'];
+  const certificates = { ...base.certificates, clientCa: { certificate: 'CA', keptBy } };
+  expect(news(plan({ ...withUids, certificates }, NOW))).toEqual([]);
+  const short = withSpec({ ...withUids, certificates }, { storage: { reclaimPolicy: 'Delete' } });
+  expect(news(plan(short, NOW))).toEqual(['keep-ca ']);
+  const makeCa = { type: 'make-ca', ca: 'client', clusterId: CLUSTER_ID };
+  expect(plan(madeAgain(adopting), NOW).actions).toContainEqual(makeCa);
+});
+
+test('the record is the one that the disks keep, also after members were replaced', () => {
+  const before = serving({}, 7);
+  const record = before.records.get('0001');
+  const replaced = withMember(before, changed(before, 'shop-0001-002', { memberId: 'new' }));
+  const create = plan(running(replaced), NOW).actions.find(({ type }) => type === 'create');
+  expect(create).toMatchObject({ manifest: { data: { 'record.json': JSON.stringify(record) } } });
+});
+
+test('the users of the new cluster come into force over those that the volumes bring', () => {
+  const observed = running(serving({}, 7));
+  expect(news(plan(observed, NOW))).toContain('store-settings 8');
+  const stored = { ...observed, settings: openSettings(8) };
+  const isSettings = (line: string): boolean => line.includes('-settings');
+  expect(news(plan(stored, NOW)).filter(isSettings)).toEqual([]);
+  const recorded = { ...stored, records: serving().records };
+  expect(news(plan(recorded, NOW)).filter(isSettings)).toEqual(['put-settings shop-0001-001']);
+});
+
+test('a volume that was lost is a new member of the adopted shard', () => {
+  const observed = running();
+  const empty: Partial<MemberStatus> = {
+    memberId: 'new',
+    formed: false,
+    record: null,
+    role: 'unformed',
+    voters: [],
+  };
+  const lost = withMember(observed, changed(observed, 'shop-0001-002', empty));
+  expect(news(plan(lost, NOW))).toContain('create ConfigMap shop-0001-identity');
+  const adopted = { ...lost, records: serving().records };
+  expect(news(plan(adopted, NOW))).toContain('join shop-0001-002');
+});
+
+const leaderless = { leader: '', lease: false, role: 'replica' } as const;
+const empty = { ...leaderless, formed: false, record: null, voters: [] };
+
+test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
+  [
+    'no majority of the voters',
+    { '001': leaderless, '002': empty, l01: empty },
+    'shard 0001 has only 1 of 3 volumes of its voters, which is no majority',
+  ],
+  [
+    'nothing on any of them',
+    { '001': empty, '002': empty, l01: empty },
+    `no volume of shard 0001 holds anything of the cluster ${CLUSTER_ID}`,
+  ],
+  [
+    'volumes of different shards',
+    {
+      '002': {
+        record: { clusterId: CLUSTER_ID, shard: '0002', createdAt: NOW, voters: [], slots: [] },
+      },
+    },
+    'the volumes of shop-0001-001 and shop-0001-002 are of different shards',
+  ],
+  [
+    'a member that cannot tell',
+    { '002': { record: null } },
+    'the image of shop-0001-002 is too old',
+  ],
+])('%s: nothing is formed, and it is said', (_, statuses, message) => {
+  let observed = running();
+  for (const [place, status] of Object.entries(statuses)) {
+    observed = withMember(observed, changed(observed, `shop-0001-${place}`, status));
+  }
+  expect(news(plan(observed, NOW)).filter((line) => line.startsWith('create'))).toEqual([]);
+  expect(condition(observed, 'Stalled')?.message).toContain(message);
+});
+
+test('an adopted shard waits for each of its members, and for its leader', () => {
+  const observed = running();
+  const silent = withMember(observed, {
+    ...changed(observed, 'shop-0001-l01', {}),
+    status: null,
+  });
+  const headless = withMember(observed, changed(observed, 'shop-0001-001', leaderless));
+  for (const waiting of [silent, headless]) {
+    expect(news(plan(waiting, NOW)).filter((line) => line.startsWith('create'))).toEqual([]);
+    expect(condition(waiting, 'SlotsAssigned')?.reason).toBe('Bootstrapping');
+  }
+});
+
+test.each<[string, Observed, string]>([
+  [
+    'the id of another cluster',
+    madeAgain({ storage: { adoptClusterId: OTHER_ID } }),
+    `the claims that are there belong to the cluster ${CLUSTER_ID}`,
+  ],
+  ['no claims', created({ spec: adopting }), 'take the field out to begin with an empty cluster'],
+  [
+    'more shards than there were',
+    madeAgain({ ...adopting, numShards: 2 }),
+    'by its claims numShards was 1, not 2',
+  ],
+  [
+    'fewer replicas than there were',
+    madeAgain({ ...adopting, numReplicasPerShard: 0 }),
+    'a shard had 2 data and 1 log members, not 1 and 2',
+  ],
+])('%s: nothing is built, and the message says what does not fit', (_, observed, message) => {
+  expect(plan(observed, NOW).actions).toEqual([]);
+  expect(condition(observed, 'Accepted')).toMatchObject({
+    reason: 'AdoptionRefused',
+    message: expect.stringContaining(message) as string,
+  });
+});
+
+function withSpec(observed: Observed, spec: object): Observed {
+  return { ...observed, cluster: created({ spec }).cluster };
+}
+
+test('adoptClusterId may stay in the manifest for ever; one of another cluster changes nothing', () => {
+  const same = withSpec(serving(), adopting);
+  expect(news(plan(same, NOW))).toEqual([]);
+  expect(condition(same, 'Accepted')?.reason).toBe('Accepted');
+  const other = withSpec(serving(), { storage: { adoptClusterId: OTHER_ID } });
+  expect(news(plan(other, NOW))).toEqual([]);
+  expect(condition(other, 'Accepted')?.reason).toBe('AdoptionRefused');
+});
+
+test('a record that was lost while its shard lives is given back when the own id is named', () => {
+  const lost = { ...serving(), records: new Map() };
+  expect(condition(lost, 'Stalled')?.message).toContain(
+    `set storage.adoptClusterId to ${CLUSTER_ID}`,
+  );
+  expect(news(plan(withSpec(lost, adopting), NOW))).toContain(
+    'create ConfigMap shop-0001-identity',
+  );
+});
+
+test('a newer claim of another cluster does not take the place of the one with the data', () => {
+  const observed = serving();
+  const live = new Map(observed.live);
+  withChangedClaims(observed, (claim) => {
+    const name = claim.metadata.name.replace(/1$/, '2');
+    const annotations = { 'holdfast.dev/cluster-id': OTHER_ID };
+    live.set(`${claim.kind}/${name}`, {
+      ...claim,
+      metadata: { ...claim.metadata, name, annotations },
+    });
+    return claim;
+  });
+  expect(news(plan({ ...observed, live }, NOW))).toEqual([]);
+});

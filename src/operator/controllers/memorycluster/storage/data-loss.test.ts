@@ -1,0 +1,70 @@
+/** Every volume of a shard is lost: a person is told, and nothing is formed in its place. */
+import { expect, test } from 'vitest';
+import type { MemberStatus } from '#admin-client/wire.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  news,
+  NOW,
+  serving,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const EMPTY: Partial<MemberStatus> = {
+  formed: false,
+  disk: { everFormed: false, healthy: true, freeBytes: 1, totalBytes: 1 },
+  record: null,
+  role: 'unformed',
+  ready: false,
+  lease: false,
+  leader: '',
+  voters: [],
+  slots: [],
+  quorum: false,
+  settingsRevision: 0,
+};
+
+/** Members of these names came back with empty disks. */
+function withEmptyDisks(...names: readonly string[]): Observed {
+  return names.reduce(
+    (observed, name) =>
+      withMember(observed, changed(observed, name, { ...EMPTY, memberId: `new-${name}` })),
+    serving(),
+  );
+}
+
+const ALL = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
+
+test('conditions and Events say that the data is lost and what to do; members are told nothing', () => {
+  const { status, events, ...rest } = plan(withEmptyDisks(...ALL), NOW);
+  const message =
+    'every member of shard 0001 has an empty disk: what the shard held is lost, unless its volumes can be brought ' +
+    'back. Nothing is formed in its place. To begin it empty, set suspend to true, delete the ConfigMap ' +
+    'shop-0001-identity, and set suspend to false';
+  const shown = status.conditions.filter(({ reason }) => reason === 'DataLost');
+  expect(shown.map(({ type, status, message }) => [type, status, message])).toEqual([
+    ['QuorumHealthy', 'False', message],
+    ['Stalled', 'True', message],
+  ]);
+  expect(events).toContainEqual({
+    type: 'Warning',
+    reason: 'DataLost',
+    action: 'Observe',
+    note: `Stalled: ${message}`,
+  });
+  expect(status.shards[0]).toMatchObject({ state: 'unavailable', bootstrapped: true });
+  const told = news({ status, events, ...rest }).filter((line) => !line.startsWith('put-peers'));
+  expect(told).toEqual([]);
+});
+
+test('with one disk left it is the majority that is lost', () => {
+  const { status } = plan(withEmptyDisks(ALL[0], ALL[1]), NOW);
+  const stalled = status.conditions.find(({ type }) => type === 'Stalled');
+  expect(stalled?.reason).toBe('MajorityLost');
+});
+
+test('without its record the shard is formed anew, by a person who deleted it', () => {
+  const forgotten = { ...withEmptyDisks(...ALL), records: new Map() };
+  expect(news(plan(forgotten, NOW))).toContain('create ConfigMap shop-0001-identity');
+});

@@ -1,0 +1,136 @@
+/**
+ * Decides when a deleted cluster may go. Two finalizers can keep it running: one while `deletionProtection` is set, and
+ * one until its final Snapshot is complete. The chart's admission policy normally refuses the deletion of a protected
+ * cluster; the finalizer covers the cases that admission does not see, such as the deletion of the CRD. Pure.
+ */
+import { isPlace } from '#api/backups.ts';
+import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
+import { fieldAt, stringAt } from '#kube/object.ts';
+import { FINALIZERS } from '#api/names.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { Observed, SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
+import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
+import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
+
+type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
+
+export interface DeletionPlan {
+  /** null: the finalizers are already right. */
+  readonly finalizers: readonly string[] | null;
+  readonly actions: readonly Action[];
+  /** Why a deleted cluster keeps running; null if it is not deleted or may go. */
+  readonly heldBy: 'protection' | 'snapshot' | null;
+  /** The condition to report if the deletion needs an administrator. */
+  readonly stalled: Intent | null;
+}
+
+const NOTHING: DeletionPlan = { finalizers: null, actions: [], heldBy: null, stalled: null };
+/** Reasons of a Snapshot's condition Ready that may not clear by themselves. */
+const SNAPSHOT_FAULTS = ['Failed', 'Retrying', 'Refused', 'NoPlace', 'ClusterNotReady'];
+
+/** @param view null if the spec cannot be parsed */
+export function planDeletion(observed: Observed, view: ClusterView | null): DeletionPlan {
+  const { object } = observed;
+  const { finalizers = [], deletionTimestamp } = object.metadata;
+  // An invalid field elsewhere in the spec must not switch off either safeguard.
+  const isProtected = fieldAt(object, 'spec', 'deletionProtection') === true;
+  const hasPlace = view === null || isPlace(view.context.spec.backups);
+  // Without a backup location there is no final Snapshot, and status.inactiveFields reports that.
+  const name = hasPlace ? stringAt(object, 'spec', 'finalSnapshotName') : '';
+  if (deletionTimestamp === undefined) {
+    const wanted = [
+      ...(isProtected ? [FINALIZERS.deletionProtection] : []),
+      ...(name === '' ? [] : [FINALIZERS.finalSnapshot]),
+    ];
+    return view === null ? NOTHING : { ...NOTHING, finalizers: withOurs(finalizers, wanted) };
+  }
+  if (isProtected && finalizers.includes(FINALIZERS.deletionProtection)) {
+    // The final Snapshot waits too: the cluster may take writes for a long time yet.
+    const message =
+      'the cluster was deleted but keeps running: set spec.deletionProtection to false to complete the deletion';
+    return { ...NOTHING, heldBy: 'protection', stalled: stalled('DeletionProtected', message) };
+  }
+  const isDue = name !== '' && finalizers.includes(FINALIZERS.finalSnapshot);
+  const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
+  return pending ?? { ...NOTHING, finalizers: withOurs(finalizers, []) };
+}
+
+/** Returns null if the cluster need not wait for its final Snapshot any longer. */
+function pendingSnapshot(
+  view: ClusterView | null,
+  name: string,
+  deletedAt: string,
+): DeletionPlan | null {
+  const waiting = (fault: string, actions: readonly Action[] = []): DeletionPlan => ({
+    finalizers: null,
+    actions,
+    heldBy: 'snapshot',
+    stalled:
+      fault === '' ? null : stalled('FinalSnapshotMissing', `no final snapshot yet: ${fault}`),
+  });
+  if (view === null) return waiting('');
+  if (!mayHaveData(view)) return null;
+  const { snapshots, obstacles } = view.observed;
+  const found = snapshots.find((one) => one.name === name);
+  if (found !== undefined && !isFinalOf(found, view, deletedAt)) {
+    return waiting(
+      `the Snapshot ${name} already exists and was not taken for this deletion: ` +
+        'change spec.finalSnapshotName, or delete that Snapshot',
+    );
+  }
+  const refused = obstacles.find(({ object }) => object === `Snapshot/${name}`);
+  const message = found?.message ?? refused?.message ?? '';
+  // Kubernetes creates nothing in a namespace that is being deleted.
+  if (found?.phase === 'available' || message.includes('is being terminated')) return null;
+  if (found !== undefined) {
+    return waiting(SNAPSHOT_FAULTS.includes(found.reason) ? `${name}: ${message}` : '');
+  }
+  const spec = { clusterName: view.context.name, deletionPolicy: 'Retain' };
+  return waiting(message, [{ type: 'create', manifest: snapshotOf(view, name, 'final', spec) }]);
+}
+
+/** Also true while a shard is being added, and while adopted volumes have no shard records yet. */
+function mayHaveData({ shards, observed, clusterId, context }: ClusterView): boolean {
+  return (
+    shards.some(({ record }) => record !== undefined) ||
+    (clusterId !== '' && clusterId === context.spec.storage.adoptClusterId) ||
+    hasServed(observed.previous) ||
+    observed.previous?.phase === 'snapshotting'
+  );
+}
+
+/**
+ * A cluster that adopts volumes has the cluster ID of its predecessor, so the ID proves nothing about the Snapshot's
+ * age. Both timestamps come from the API server. Snapshots that an older operator created have no cluster UID.
+ */
+function isFinalOf(snapshot: SnapshotFacts, view: ClusterView, deletedAt: string): boolean {
+  return (
+    snapshot.source === 'final' &&
+    snapshot.copyOf === '' &&
+    snapshot.clusterId === view.clusterId &&
+    (snapshot.clusterUid ?? view.context.uid) === view.context.uid &&
+    Date.parse(snapshot.createdAt) >= Date.parse(deletedAt)
+  );
+}
+
+/** The finalizers with exactly `wanted` of ours; null if that is no change. */
+function withOurs(present: readonly string[], wanted: readonly string[]): readonly string[] | null {
+  const ours: readonly string[] = [FINALIZERS.deletionProtection, FINALIZERS.finalSnapshot];
+  const kept = present.filter((one) => !ours.includes(one) || wanted.includes(one));
+  const added = wanted.filter((one) => !present.includes(one));
+  return kept.length === present.length && added.length === 0 ? null : [...kept, ...added];
+}
+
+function stalled(reason: 'DeletionProtected' | 'FinalSnapshotMissing', message: string): Intent {
+  return { type: 'Stalled', status: 'True', reason, message };
+}
+
+/** Present only while `deletionProtection` is set and the admission policy is not installed. */
+export function protectionIncomplete({ context, observed }: ClusterView): Intent | null {
+  if (!context.spec.deletionProtection || observed.operator.hasAdmissionPolicy) return null;
+  const message =
+    'the admission policy is not installed, so the claims and the namespace can still be deleted: ' +
+    'set admissionPolicy.create to true in the chart';
+  return { type: 'ProtectionIncomplete', status: 'True', reason: 'NoAdmissionPolicy', message };
+}

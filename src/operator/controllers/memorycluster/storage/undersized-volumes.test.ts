@@ -1,0 +1,133 @@
+/** Where volumes cannot be expanded members get new ones, and never more than one disk is missing for that. */
+import { expect, test } from 'vitest';
+import { LABELS } from '#api/names.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  created,
+  inShort,
+  news,
+  NOW,
+  reasonOf,
+  serving,
+  withChangedClaims,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
+
+const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
+const CANNOT =
+  'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize';
+
+/** The spec asks for `size`, and the claims of `small` were refused that. */
+function refused({
+  small = [PRIMARY, REPLICA, LOG],
+  message = CANNOT,
+  size = '20Gi',
+  reclaimPolicy = 'Retain',
+  isProvisioned = true,
+  maintenanceWindow = '',
+} = {}): Observed {
+  const base = serving({ spec: { storage: { size: '10Gi' } } });
+  const { cluster, object } = created({
+    spec: { storage: { size, reclaimPolicy }, maintenanceWindow },
+    generation: 2,
+  });
+  const obstacles = small.map(
+    (name) => ({ reason: 'Refused', object: `PersistentVolumeClaim/${name}-1`, message }) as const,
+  );
+  const origin = isProvisioned ? { 'volume.kubernetes.io/storage-provisioner': 'local' } : {};
+  return withChangedClaims({ ...base, cluster, object, obstacles }, ({ metadata, ...claim }) => ({
+    ...claim,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, ...origin } },
+    status: { capacity: { storage: small.includes(metadata.name.slice(0, -2)) ? '10Gi' : size } },
+  }));
+}
+
+function leftBehind(observed: Observed, member: string): Observed {
+  return withChangedClaims(observed, (claim) => {
+    const { metadata } = claim;
+    const labels = { ...metadata.labels, [LABELS.retired]: 'outgrown' };
+    return metadata.name === `${member}-1`
+      ? { ...claim, metadata: { ...metadata, labels } }
+      : claim;
+  });
+}
+
+/** What is done to the claims that are there. */
+function givenUp(observed: Observed): readonly string[] {
+  return inShort(plan(observed, NOW)).filter((line) => /^(mark-retired|remove-object)/.test(line));
+}
+
+test('one claim is left behind at a time: of log members first, of the primary last', () => {
+  expect(givenUp(refused())).toEqual([`mark-retired ${LOG}-1`]);
+  expect(givenUp(refused({ small: [PRIMARY, REPLICA] }))).toEqual([`mark-retired ${REPLICA}-1`]);
+  expect(givenUp(refused({ small: [PRIMARY] }))).toEqual([`mark-retired ${PRIMARY}-1`]);
+});
+
+test('that is told as work under way, not as an obstacle', () => {
+  const { status, events } = plan(refused(), NOW);
+  expect(reasonOf(status, 'Reconciling')).toBe('ReplacingVolumes');
+  expect(reasonOf(status, 'Stalled')).toBe('');
+  expect(events.map(({ reason }) => reason)).toContain('VolumeOutgrown');
+  expect(reasonOf(plan(leftBehind(refused(), LOG), NOW).status, 'Stalled')).toBe('');
+});
+
+test('its member is evicted to a new claim, and meanwhile no other is given up, nor the old one deleted', () => {
+  const result = plan(leftBehind(refused({ reclaimPolicy: 'Delete' }), LOG), NOW);
+  expect(inShort(result)).toContain(`apply PersistentVolumeClaim ${LOG}-2`);
+  expect(news(result).filter((line) => !line.startsWith('keep-ca'))).toEqual([
+    `apply StatefulSet ${LOG}`,
+    `restart-pod ${LOG}-0`,
+  ]);
+});
+
+test('a primary hands over before', () => {
+  const lines = news(plan(leftBehind(refused({ small: [PRIMARY] }), PRIMARY), NOW));
+  expect(lines).toContain(`hand-over ${PRIMARY}`);
+  expect(lines.join()).not.toContain('restart-pod');
+});
+
+test.each<[string, string, Parameters<typeof changed>[2]]>([
+  ['a member is not ready', REPLICA, { ready: false }],
+  ['a new disk has no vote yet', REPLICA, { memberId: 'new' }],
+  ['nobody leads', PRIMARY, { role: 'replica', lease: false }],
+  ['the primary has no follower with its log', PRIMARY, { followers: [] }],
+])('no claim is given up while %s', (_, member, status) => {
+  expect(givenUp(withMember(refused(), changed(refused(), member, status)))).toEqual([]);
+});
+
+test.each([
+  ['a quota refuses', { message: 'exceeded quota: full' }],
+  ['a person has made the volumes', { isProvisioned: false }],
+])('claims stay, and a person is told, where %s', (_, input) => {
+  expect(givenUp(refused(input))).toEqual([]);
+  expect(reasonOf(plan(refused(input), NOW).status, 'Stalled')).toBe('Refused');
+});
+
+test('new volumes wait for a maintenance window', () => {
+  const early = refused({ maintenanceWindow: 'sun:05:00-sun:06:00' });
+  expect(givenUp(early)).toEqual([]);
+  expect(plan(early, NOW).status.pendingUpdates?.waitingFor).toBe('MaintenanceWindow');
+  expect(givenUp(refused({ maintenanceWindow: 'thu:00:00-thu:01:00' }))).toHaveLength(1);
+});
+
+test('claims stay when the size was taken back', () => {
+  expect(givenUp(refused({ size: '10Gi' }))).toEqual([]);
+});
+
+test.each([
+  ['Delete', ['remove-object shop-0001-003-1']],
+  ['Retain', []],
+])(
+  'when all are at rest, reclaimPolicy %s says what becomes of an old claim',
+  (reclaimPolicy, expected) => {
+    const observed = refused({ small: [], reclaimPolicy });
+    const key = 'PersistentVolumeClaim/shop-0001-003-1';
+    const old = [...serving({ spec: { numReplicasPerShard: 2 } }).live].filter(
+      ([name]) => name === key,
+    );
+    const live = new Map([...observed.live, ...old]);
+    expect(givenUp(leftBehind({ ...observed, live }, 'shop-0001-003'))).toEqual(expected);
+  },
+);

@@ -1,0 +1,160 @@
+/**
+ * Volumes that are smaller than the spec says, of a StorageClass that cannot expand them. Their members get new ones,
+ * one in the whole cluster at a time and only while nothing else is amiss: the claim is marked as left behind, which
+ * gives the member its turn (rollout.ts), and it comes back as after any lost disk. No claim is deleted before its
+ * successor votes. A volume that a person has ordered to be rebuilt (rollout/requested-operations.ts) goes the same
+ * way. Pure.
+ */
+import { parseQuantity } from '#api/schema/quantity.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { EventInput } from '#operator/runtime/recorder.ts';
+import { LABELS } from '#api/names.ts';
+import type { Member } from '#operator/topology/members.ts';
+import { nextRolloutStep } from '#operator/topology/rollout.ts';
+import { isReshaping } from '#operator/topology/shard.ts';
+import type { ShardView } from '#operator/topology/shard.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { allClaimsOf, clusterIdOf } from './adoption.ts';
+import {
+  capacityOf,
+  claimOf,
+  isHealthy,
+} from '#operator/controllers/memorycluster/cluster-view.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
+import { LEAST_VOTERS } from '#operator/controllers/memorycluster/membership/membership.ts';
+import { volumeSizeOf } from '#operator/controllers/memorycluster/objects.ts';
+import type { Obstacle } from '#operator/controllers/memorycluster/observed.ts';
+import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
+import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
+import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
+
+/** The API server's words. What a quota or a webhook refuses, a new claim would not mend. */
+const CANNOT_EXPAND = 'must support resize';
+/** On claims whose volume was made for them. Where a person made it, there may be no other one. */
+const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
+const OUTGROWN = 'outgrown';
+const REBUILT = 'rebuilt';
+
+interface Volume {
+  readonly member: Member;
+  readonly claim: KubeObject;
+}
+
+interface VolumePlan {
+  readonly actions: readonly Action[];
+  readonly events: readonly EventInput[];
+}
+
+const NOTHING: VolumePlan = { actions: [], events: [] };
+
+/** Those that are still to be replaced. */
+export function outgrownVolumes(view: ClusterView): readonly Volume[] {
+  const { observed, claimGenerations } = view;
+  const refusals = observed.obstacles.filter(({ message }) => message.includes(CANNOT_EXPAND));
+  const refused = new Set(refusals.map(({ object }) => observed.live.get(object)));
+  const staying = view.members.filter(({ leaving = false }) => !leaving);
+  const shards = [...Map.groupBy(staying, ({ shard }) => shard).values()];
+  const spared = shards.filter(({ length }) => length >= LEAST_VOTERS).flat();
+  return spared.flatMap((member) => {
+    const claim = claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
+    if (claim?.metadata.annotations?.[PROVISIONER] === undefined || !refused.has(claim)) return [];
+    const [bytes = Infinity] = capacityOf(claim);
+    return bytes < (parseQuantity(volumeSizeOf(view, member)) ?? 0) ? [{ member, claim }] : [];
+  });
+}
+
+/** The obstacles that a person has to see to: not the claims that are being replaced. */
+export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
+  const { obstacles, live } = view.observed;
+  const replaced = new Set(outgrownVolumes(view).map(({ claim }) => claim));
+  return obstacles.filter(({ object, message }) => {
+    const claim = live.get(object);
+    if (claim === undefined || !message.includes(CANNOT_EXPAND)) return true;
+    return !replaced.has(claim) && !wasReplaced(claim);
+  });
+}
+
+export function planVolumes(
+  view: ClusterView,
+  rollout: RolloutPlan,
+  { rebuild }: OrdersPlan,
+): VolumePlan {
+  if (rebuild !== undefined) return planRebuild(view, rollout, rebuild);
+  const { holdsBack, stranded } = rollout;
+  const due = holdsBack ? [] : outgrownVolumes(view);
+  const outgrown = due.filter(({ member }) => !stranded.has(member.shard));
+  // In a stranded shard the successor of a claim may not vote yet.
+  const removed = stranded.size === 0 ? removals(view) : [];
+  if (outgrown.length + removed.length === 0 || !isAtRest(view, rollout)) return NOTHING;
+  const next = nextOf(view, outgrown);
+  if (next === undefined) return { actions: removed, events: [] };
+  const { name, uid = '' } = next.claim.metadata;
+  const note = `the claim ${name} cannot grow: ${next.member.name} gets a new volume of ${volumeSizeOf(view, next.member)}`;
+  return {
+    actions: [
+      ...removed,
+      { type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: OUTGROWN },
+    ],
+    events: [{ type: 'Normal', reason: 'VolumeOutgrown', action: 'Replace', note, occasion: uid }],
+  };
+}
+
+/** With a member that is not healthy nothing comes to rest: it goes as soon as the others are a majority. */
+function planRebuild(
+  view: ClusterView,
+  rollout: RolloutPlan,
+  { member, claim }: Volume,
+): VolumePlan {
+  const waits = isHealthy(view.observed.members.get(member.name)) && !isAtRest(view, rollout);
+  if (waits || view.context.spec.suspend || !canSpare(view, member)) return NOTHING;
+  const { name, uid = '' } = claim.metadata;
+  const note = `${member.name} gives up the claim ${name} as ordered, and gets a new volume`;
+  return {
+    actions: [{ type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: REBUILT }],
+    events: [
+      { type: 'Normal', reason: 'RebuildingMember', action: 'Replace', note, occasion: uid },
+    ],
+  };
+}
+
+/** In the order of restarts. */
+function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume | undefined {
+  const next = nextRolloutStep(
+    outgrown.map(({ member: { name, shard } }) => {
+      const role = observed.members.get(name)?.status?.role ?? 'unformed';
+      return { name, shard, role, healthy: true, current: false };
+    }),
+  );
+  return outgrown.find(({ member }) => next.step === 'restart' && member.name === next.member);
+}
+
+/** Every member runs on its newest claim, votes and has the log. Slots may move: they stop for the member's turn. */
+function isAtRest(view: ClusterView, { outdated, stranded }: RolloutPlan): boolean {
+  const isDue = ({ name, shard }: Member) => !stranded.has(shard) && outdated.includes(name);
+  if (view.context.spec.suspend || view.members.some(isDue)) return false;
+  const areWhole = view.shards.every((shard) => stranded.has(shard.name) || isWhole(shard));
+  return areWhole && areHealthy(view, stranded);
+}
+
+function isWhole(shard: ShardView): boolean {
+  const { primary, membership, members } = shard;
+  if (primary === undefined || membership?.step !== 'settled' || isReshaping(shard)) return false;
+  const { followers = [] } = primary.status;
+  return followers.filter(({ caughtUp }) => caughtUp).length === members.length - 1;
+}
+
+/** Old claims stay where those of a deleted cluster do. */
+function removals({ observed, context, clusterId }: ClusterView): readonly Action[] {
+  if (context.spec.storage.reclaimPolicy === 'Retain') return [];
+  return allClaimsOf(observed).flatMap((claim): readonly Action[] => {
+    const { name, uid = '', deletionTimestamp } = claim.metadata;
+    if (!wasReplaced(claim) || clusterIdOf(claim) !== clusterId) return [];
+    if (deletionTimestamp !== undefined) return [];
+    return [{ type: 'remove-object', kind: 'PersistentVolumeClaim', name, uid }];
+  });
+}
+
+function wasReplaced({ metadata }: KubeObject): boolean {
+  return [OUTGROWN, REBUILT].includes(metadata.labels?.[LABELS.retired] ?? '');
+}

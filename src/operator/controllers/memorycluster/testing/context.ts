@@ -1,0 +1,29 @@
+/** What controllers work with, over a real client, for tests that look at what is written; nothing is cached. */
+import { SecretReader } from '#operator/controllers/secrets.ts';
+import type { World } from '#operator/controllers/context.ts';
+import { Applier } from '#kube/apply.ts';
+import type { KubeClient } from '#kube/client.ts';
+import { Metrics } from '#operator/runtime/metrics.ts';
+import { Recorder } from '#operator/runtime/recorder.ts';
+
+const quiet = {
+  debug: () => undefined,
+  info: () => undefined,
+  warn: () => undefined,
+  error: () => undefined,
+};
+
+export function worldOver(client: KubeClient): World {
+  const metrics = new Metrics();
+  const world: Omit<World, 'caches'> = {
+    client,
+    applier: new Applier(client, metrics, quiet),
+    recorder: new Recorder(client, 'test', quiet),
+    metrics,
+    log: quiet,
+    secrets: new SecretReader(client),
+    enqueue: () => undefined,
+    usersInForce: new Map(),
+  };
+  return world as World;
+}

@@ -1,0 +1,118 @@
+/** A cluster from look to look, for tests of restarts: Kubernetes and the members do at once what a plan asks for. */
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
+import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
+import { listAt, stringAt } from '#kube/object.ts';
+import { LABELS } from '#api/names.ts';
+import {
+  changed,
+  created,
+  inShort,
+  NOW,
+  serving,
+  withApplied,
+  withChangedClaims,
+  withMember,
+} from './observations.ts';
+
+export const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
+
+export class Looks {
+  observed: Observed;
+  now = NOW;
+  /** What clients or disks have noticed, in short. */
+  readonly deeds: string[] = [];
+  readonly #spec: object;
+  readonly #starting = new Set<string>();
+
+  constructor(spec: object = {}) {
+    this.#spec = spec;
+    this.observed = serving({ spec });
+    this.look();
+  }
+
+  /** The object as a person writes it anew: `spec` over the first one, and commands by their names. */
+  write(spec: object, commands: Readonly<Record<string, string>> = {}): this {
+    const annotations = Object.fromEntries(
+      Object.entries(commands).map(([name, value]) => [`holdfast.dev/${name}`, value]),
+    );
+    const { object, cluster } = created({ spec: { ...this.#spec, ...spec }, annotations });
+    this.observed = { ...this.observed, object, cluster };
+    return this;
+  }
+
+  setPod(member: string, pod: Partial<PodFacts>): this {
+    const facts = changed(this.observed, member, {});
+    this.observed = withMember(this.observed, {
+      ...facts,
+      pod: facts.pod && { ...facts.pod, ...pod },
+    });
+    return this;
+  }
+
+  setStatus(member: string, status: Parameters<typeof changed>[2]): this {
+    this.observed = withMember(this.observed, changed(this.observed, member, status));
+    return this;
+  }
+
+  /** A pod that was made again is unready for one look. With `crashes` the status is not written. */
+  look(crashes = false): Plan {
+    const result = plan(this.observed, this.now);
+    for (const member of this.#starting) this.setPod(member, { ready: true });
+    this.#starting.clear();
+    this.observed = withChangedClaims(withApplied(this.observed, result.actions), (claim) => ({
+      ...claim,
+      metadata: { ...claim.metadata, uid: `uid-${claim.metadata.name}` },
+    }));
+    for (const action of result.actions) this.#carryOut(action);
+    this.deeds.push(
+      ...inShort(result).filter((line) => /^(restart|hand-over|mark|remove)/.test(line)),
+    );
+    if (!crashes) this.observed = { ...this.observed, previous: result.status };
+    return result;
+  }
+
+  /** Looks often enough for all members of a shard; the operator crashes in the look of that number. */
+  settle(crashAt = -1): Plan['status'] {
+    for (let at = 0; at < 16; at++) this.look(at === crashAt);
+    return this.look().status;
+  }
+
+  #carryOut(action: Action): void {
+    const { observed } = this;
+    if (action.type === 'restart-pod') {
+      const member = action.pod.slice(0, -2);
+      const set = observed.live.get(`StatefulSet/${member}`);
+      const [volume] = listAt(set, 'spec', 'template', 'spec', 'volumes');
+      const claim = stringAt(volume, 'persistentVolumeClaim', 'claimName');
+      const specHash = set === undefined ? '' : templateHash(set);
+      this.setPod(member, { uid: `${action.uid}+`, ready: false, specHash, claim });
+      this.#starting.add(member);
+    } else if (action.type === 'hand-over') {
+      const heir = action.member === PRIMARY ? REPLICA : PRIMARY;
+      const followers = [action.member, LOG].map((name) => ({
+        name,
+        memberId: `id-${name}`,
+        caughtUp: true,
+        lostLog: false,
+      }));
+      for (const name of observed.members.keys()) this.setStatus(name, { leader: `id-${heir}` });
+      this.setStatus(action.member, { role: 'replica', lease: false, followers: [] });
+      this.setStatus(heir, { role: 'primary', lease: true, followers });
+    } else if (action.type === 'mark-retired') {
+      this.observed = withChangedClaims(observed, (claim) => {
+        const { metadata } = claim;
+        const labels = { ...metadata.labels, [LABELS.retired]: action.state };
+        return metadata.uid === action.uid
+          ? { ...claim, metadata: { ...metadata, labels } }
+          : claim;
+      });
+    } else if (action.type === 'remove-object') {
+      const live = new Map(observed.live);
+      live.delete(`${action.kind}/${action.name}`);
+      this.observed = { ...observed, live };
+    }
+  }
+}

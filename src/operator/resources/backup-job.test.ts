@@ -1,0 +1,173 @@
+/** The pod of a courier: what it mounts, whom it may reach, and that it may do nothing else. */
+import { expect, test } from 'vitest';
+import type { BackupPlace } from '#api/backups.ts';
+import { parseManifest } from '#api/schema/parse.ts';
+import { accessTo } from './backup-location.ts';
+import { courierObjects } from './backup-job.ts';
+import type { CourierOrder } from './backup-job.ts';
+import { courierName } from '#api/names.ts';
+
+function place(backups: object): BackupPlace {
+  const parsed = parseManifest('Snapshot', {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'Snapshot',
+    metadata: { name: 'monday' },
+    spec: { clusterName: 'shop', backups },
+  });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  return parsed.value.spec.backups;
+}
+
+function order(backups: BackupPlace): CourierOrder {
+  return {
+    name: 'monday-backup-12345678',
+    namespace: 'app',
+    sender: { apiVersion: 'holdfast.dev/v1alpha1', kind: 'Snapshot', name: 'monday', uid: 'u' },
+    task: { task: 'list', ...accessTo(backups) },
+    backups,
+    visits: { cluster: 'shop', identity: { certificate: 'C', key: 'K', ca: 'A' } },
+    image: 'holdfast:1',
+    surroundings: null,
+    userId: 1000,
+  };
+}
+
+interface Pod {
+  readonly serviceAccountName?: string;
+  readonly containers: readonly [
+    {
+      env?: { name: string }[];
+      volumeMounts: { mountPath: string }[];
+      resources: { limits: { memory: string } };
+    },
+  ];
+  readonly volumes: readonly object[];
+}
+
+function podOf(made: CourierOrder): Pod {
+  const [, , job] = courierObjects(made);
+  return (job['spec'] as { template: { spec: Pod } }).template.spec;
+}
+
+function egressOf(made: CourierOrder): readonly object[] {
+  const [, policy] = courierObjects(made);
+  return (policy['spec'] as { egress: readonly object[] }).egress;
+}
+
+test('with a volume it reaches the members of its cluster and nobody else', () => {
+  const made = order(
+    place({ volumeClaim: { name: 'backups' }, encryption: { secretName: 'keys' } }),
+  );
+  expect(egressOf(made)).toEqual([
+    { ports: expect.arrayContaining([{ port: 53, protocol: 'UDP' }]) },
+    {
+      ports: [{ port: 9443, protocol: 'TCP' }],
+      to: [{ podSelector: { matchLabels: { 'holdfast.dev/cluster': 'shop' } } }],
+    },
+  ]);
+  const { containers, volumes } = podOf(made);
+  expect(containers[0].env).toBeUndefined();
+  expect(containers[0].volumeMounts).toEqual([
+    { name: 'errand', mountPath: '/errand', readOnly: true },
+    { name: 'temporary', mountPath: '/tmp' },
+    { name: 'encryption', mountPath: '/encryption', readOnly: true },
+    { name: 'backups', mountPath: '/backups' },
+  ]);
+  expect(volumes).toContainEqual({
+    name: 'backups',
+    persistentVolumeClaim: { claimName: 'backups' },
+  });
+  expect(made.task).toMatchObject({ encryptionKeyFile: '/encryption/key' });
+});
+
+test('with a bucket its keys come from the Secret of the user, and stand nowhere else', () => {
+  const s3 = { bucket: 'b', secretName: 'keys', caSecretName: 'ca', serviceAccountName: 'aws' };
+  const made = order(place({ s3 }));
+  const { containers, serviceAccountName } = podOf(made);
+  expect(serviceAccountName).toBe('aws');
+  expect(containers[0].env?.map(({ name }) => name)).toEqual([
+    'AWS_ACCESS_KEY_ID',
+    'AWS_SECRET_ACCESS_KEY',
+    'AWS_SESSION_TOKEN',
+    'NODE_EXTRA_CA_CERTS',
+  ]);
+  expect(egressOf(made)).toEqual([{}]);
+  expect(made.task).toMatchObject({
+    store: { kind: 's3', bucket: 'b', region: 'us-east-1', prefix: '', pathStyle: false },
+  });
+});
+
+test('who copies has both places, each with its own keys, and believes the CAs of both', () => {
+  const bucket = (name: string): BackupPlace =>
+    place({ s3: { bucket: name, secretName: `${name}-keys`, caSecretName: `${name}-ca` } });
+  const [target, source] = [bucket('there'), bucket('here')];
+  const from = accessTo(source, 'source');
+  const made: CourierOrder = {
+    ...order(target),
+    task: { task: 'copy', ...accessTo(target, 'target'), from, manifest: 'm', backup: 'b' },
+    source,
+    visits: null,
+  };
+  const { containers } = podOf(made);
+  expect(containers[0].env?.map(({ name }) => name)).toEqual([
+    'TARGET_AWS_ACCESS_KEY_ID',
+    'TARGET_AWS_SECRET_ACCESS_KEY',
+    'TARGET_AWS_SESSION_TOKEN',
+    'NODE_EXTRA_CA_CERTS',
+    'SOURCE_AWS_ACCESS_KEY_ID',
+    'SOURCE_AWS_SECRET_ACCESS_KEY',
+    'SOURCE_AWS_SESSION_TOKEN',
+  ]);
+  expect(containers[0].volumeMounts.slice(2)).toEqual([
+    { name: 'store-ca', mountPath: '/tls/store', readOnly: true },
+    { name: 'source-store-ca', mountPath: '/source/tls/store', readOnly: true },
+  ]);
+  const caFile = '/source/tls/store/ca.crt';
+  expect(from.store).toMatchObject({ bucket: 'here', variablePrefix: 'SOURCE_', caFile });
+});
+
+test('a copy between volumes reaches nobody, and cannot change what it copies', () => {
+  const source = place({ volumeClaim: { name: 'here' }, encryption: { secretName: 'key' } });
+  const target = place({ volumeClaim: { name: 'there', path: 'far' } });
+  const made: CourierOrder = { ...order(target), source, visits: null };
+  expect(egressOf(made)).toHaveLength(1);
+  const { containers, volumes } = podOf(made);
+  expect(containers[0].volumeMounts.slice(2)).toEqual([
+    { name: 'backups', mountPath: '/backups' },
+    { name: 'source-encryption', mountPath: '/source/encryption', readOnly: true },
+    { name: 'source-backups', mountPath: '/source/backups', readOnly: true },
+  ]);
+  expect(volumes).toContainEqual({
+    name: 'source-backups',
+    persistentVolumeClaim: { claimName: 'here' },
+  });
+  expect(accessTo(source, 'source').encryptionKeyFile).toBe('/source/encryption/key');
+});
+
+test('it is no member of its cluster for anybody who selects these', () => {
+  const [secret, policy, job] = courierObjects(order(place({ volumeClaim: { name: 'backups' } })));
+  const { template } = job['spec'] as { template: { metadata: { labels: object } } };
+  for (const labels of [secret.metadata.labels, policy.metadata.labels, template.metadata.labels]) {
+    expect(labels).not.toHaveProperty('holdfast.dev/cluster');
+    expect(labels).toMatchObject({ 'app.kubernetes.io/managed-by': 'holdfast-operator' });
+  }
+});
+
+test('who holds a large value whole has memory for it, within limits', () => {
+  const limitFor = (heldBytes: number): unknown => {
+    const { containers } = podOf({ ...order(place({ volumeClaim: { name: 'b' } })), heldBytes });
+    return containers[0].resources.limits.memory;
+  };
+  expect(limitFor(0)).toBe('384Mi');
+  expect(limitFor(100 << 20)).toBe('684Mi');
+  expect(limitFor(1e12)).toBe('4480Mi');
+});
+
+test('its name fits into a label, and differs for another object of the same name', () => {
+  const long = `${'a.'.repeat(120)}b`;
+  const name = courierName(long, 'restore', '12345678-9abc');
+  expect(name).toMatch(/^[a-z]([-a-z0-9]*[a-z0-9])?$/);
+  expect(name.length).toBeLessThanOrEqual(57);
+  expect(courierName('monday', 'backup', '12345678-9abc')).toBe('monday-backup-12345678');
+  expect(courierName('monday', 'backup', '87654321-9abc')).not.toContain('12345678');
+});

@@ -1,0 +1,129 @@
+/**
+ * Kubernetes Events. Each time that something happens is an Event of its own, so that they tell a story in its
+ * order. What flaps (the same object, type, reason and note, again and again) is counted in a series instead. An
+ * Event that cannot be written is dropped: conditions say the same.
+ */
+import { createHash } from 'node:crypto';
+import type { KubeClient } from '#kube/client.ts';
+import { PATCH } from '#kube/client.ts';
+import { errorCode, isNotFound } from '#kube/errors.ts';
+import { microTime } from './election.ts';
+import { pathOf } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+
+export interface EventInput {
+  readonly type: 'Normal' | 'Warning';
+  /** CamelCase, stable. */
+  readonly reason: string;
+  /** What the operator was doing, CamelCase. */
+  readonly action: string;
+  /** For people; at most 1024 bytes. */
+  readonly note: string;
+  /**
+   * Of a deed that may be planned at several looks: the uid of what it is done to. Without it the event tells of a
+   * change of status, and its occasion is the version of the object that was changed.
+   */
+  readonly occasion?: string;
+}
+
+/** Of events that say the same. */
+interface Written {
+  /** When the first one of the period was. */
+  readonly sinceMs: number;
+  readonly count: number;
+  /** Of the last Event. */
+  readonly name: string;
+  readonly occasion: string;
+}
+
+/** So many that say the same are written in a period; the last one counts the others. */
+const MOST_ALIKE = 10;
+const PERIOD_MS = 600_000;
+const KEPT = 2000;
+
+export class Recorder {
+  readonly #client: KubeClient;
+  readonly #instance: string;
+  readonly #log: { debug(fields: object, message: string): void };
+  readonly #written = new Map<string, Written>();
+
+  constructor(
+    client: KubeClient,
+    instance: string,
+    log: { debug(fields: object, message: string): void },
+  ) {
+    this.#client = client;
+    this.#instance = instance;
+    this.#log = log;
+  }
+
+  /** Records `event` about `object`. Never throws. */
+  async record(object: KubeObject, event: EventInput): Promise<void> {
+    const { uid = '', name, namespace = 'default', resourceVersion = '' } = object.metadata;
+    const { occasion = resourceVersion } = event;
+    const note = event.note.slice(0, 1000);
+    const key = [uid, event.type, event.reason, note].join('\0');
+    const nowMs = Date.now();
+    const written = this.#written.get(key);
+    if (written?.occasion === occasion) return;
+    const isRecent = written !== undefined && nowMs - written.sinceMs < PERIOD_MS;
+    const count = isRecent ? written.count + 1 : 1;
+    try {
+      if (isRecent && count > MOST_ALIKE) {
+        this.#remember(key, { ...written, count, occasion });
+        await this.#again(namespace, written.name, count - MOST_ALIKE + 1, nowMs);
+        return;
+      }
+      const suffix = createHash('sha256')
+        .update(key)
+        .update(`${occasion}/${nowMs}`)
+        .digest('hex')
+        .slice(0, 16);
+      const sinceMs = isRecent ? written.sinceMs : nowMs;
+      const entry = { name: `${name}.${suffix}`, sinceMs, count, occasion };
+      this.#remember(key, entry);
+      await this.#client.create(
+        {
+          apiVersion: 'events.k8s.io/v1',
+          kind: 'Event',
+          metadata: { name: entry.name, namespace },
+          eventTime: microTime(nowMs),
+          reportingController: 'holdfast.dev/operator',
+          reportingInstance: this.#instance,
+          regarding: {
+            apiVersion: object.apiVersion,
+            kind: object.kind,
+            name,
+            namespace,
+            uid,
+            resourceVersion,
+          },
+          type: event.type,
+          reason: event.reason,
+          action: event.action,
+          note,
+        },
+        'holdfast-operator',
+      );
+    } catch (error) {
+      if (isNotFound(error)) this.#written.delete(key);
+      this.#log.debug({ reason: event.reason, code: errorCode(error) }, 'event not written');
+    }
+  }
+
+  async #again(namespace: string, name: string, count: number, nowMs: number): Promise<void> {
+    await this.#client.request({
+      method: 'PATCH',
+      path: pathOf('Event', namespace, name),
+      contentType: PATCH.merge,
+      body: { series: { count, lastObservedTime: microTime(nowMs) } },
+    });
+  }
+
+  #remember(key: string, entry: Written): void {
+    this.#written.set(key, entry);
+    if (this.#written.size <= KEPT) return;
+    const oldest = this.#written.keys().next();
+    if (oldest.done !== true) this.#written.delete(oldest.value);
+  }
+}

@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
+import { clusterMembers, type Shape, shardNames } from './members.ts';
+import { decideClusterMode, decideShards, type ShapeFacts } from './shard-count.ts';
+import { equalSlotRanges } from './slots.ts';
+
+const MIB = 2 ** 20;
+
+function shape(numShards: number): Shape {
+  return { numShards, numReplicasPerShard: 0, transactionLog: { copies: 3 } };
+}
+
+/** A cluster of so many shards, all formed, whose primaries say this. */
+function formed(numShards: number, status: Partial<MemberStatus> = {}): ShapeFacts {
+  const ranges = equalSlotRanges(numShards);
+  const records = shardNames(numShards).map(
+    (shard, at): BootstrapRecord => ({
+      clusterId: 'c',
+      shard,
+      createdAt: '',
+      voters: [],
+      slots: [ranges[at]],
+    }),
+  );
+  const empty = { moves: null, memoryBytes: 0, maxmemoryBytes: 64 * MIB };
+  const says = { role: 'primary', lease: true, term: 1, formed: true, ...empty, ...status };
+  const members = clusterMembers('shop', shape(numShards)).map((member) => ({
+    ...member,
+    status: member.kind === 'data' ? (says as unknown as MemberStatus) : null,
+  }));
+  return {
+    records: { formed: records, retiring: new Set(), retired: [], held: [], isAdopted: false },
+    members,
+    going: [],
+    hindrance: '',
+  };
+}
+
+function decided(numShards: number, facts: ShapeFacts): readonly string[] {
+  const { shards, refusal } = decideShards(numShards, facts);
+  const names = shards.map(({ name, leaving }) => (leaving ? `${name} leaves` : name));
+  return refusal === null ? names : [...names, refusal.message];
+}
+
+test('a cluster gets as many shards as it is asked for', () => {
+  expect(decided(2, { ...formed(1), records: { ...formed(1).records, formed: [] } })).toEqual([
+    '0001',
+    '0002',
+  ]);
+  expect(decided(3, formed(1))).toEqual(['0001', '0002', '0003']);
+  expect(decided(1, formed(2))).toEqual(['0001', '0002 leaves']);
+});
+
+test('while a primary is missing nothing begins, and what has begun goes on', () => {
+  const silent = formed(2, { lease: false });
+  const message = 'shard 0001 has no primary now';
+  expect(decided(3, silent)).toEqual(['0001', '0002', `numShards stays 2: ${message}`]);
+  expect(decided(1, silent)).toEqual(['0001', '0002', `numShards stays 2: ${message}`]);
+  expect(decided(1, { ...silent, going: ['0002'] })).toEqual(['0001', '0002 leaves']);
+  const added = { ...silent.members[0], name: 'shop-0003-001', shard: '0003', status: null };
+  const begun = { ...silent, members: [...silent.members, added] };
+  expect(decided(3, begun)).toEqual(['0001', '0002', '0003']);
+});
+
+test('data that would not fit keeps its shards', () => {
+  const full = formed(2, { memoryBytes: 60 * MIB, maxmemoryBytes: 100 * MIB });
+  expect(decided(1, full)).toEqual([
+    '0001',
+    '0002',
+    expect.stringContaining('numShards stays 2: the data takes 120Mi'),
+  ]);
+});
+
+test('who must not change says why', () => {
+  const facts = { ...formed(1), hindrance: 'it is a plain Redis' };
+  expect(decided(2, facts)).toEqual(['0001', 'numShards stays 1: it is a plain Redis']);
+  expect(decided(1, facts)).toEqual(['0001']);
+});
+
+test('only a cluster of one shard is a plain Redis, whatever is asked for', () => {
+  expect(decideClusterMode(false, shape(1))).toEqual({ clusterMode: false, refused: [] });
+  expect(decideClusterMode(true, shape(1))).toEqual({ clusterMode: true, refused: [] });
+  expect(decideClusterMode(false, shape(3))).toEqual({
+    clusterMode: true,
+    refused: ['clusterMode stays true: there are 3 shards'],
+  });
+});

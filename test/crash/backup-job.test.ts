@@ -1,0 +1,138 @@
+/** A courier that is killed, and a backup that is damaged: in the end there is a good one, or a word about it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
+import { afterAll, expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import type { Access, BackupTask, Report, Task } from '#backup/catalog/task.ts';
+import { run } from '#backup/job/run-task.ts';
+import { clusterForTests } from '../wire/cluster.ts';
+import { BACKUP_MAIN } from '#local/programs.ts';
+
+/** A few in `npm test`; `CRASH_ROUNDS=30` for the real thing. */
+const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);
+const KEYS = 200;
+
+const seed = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
+console.log(`seed ${seed}`);
+const random = new Prng(seed);
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-courier-'));
+const place = join(folder, 'backups');
+mkdirSync(place);
+const access: Access = { store: { kind: 'folder', path: place }, encryptionKeyFile: '' };
+afterAll(() => rmSync(folder, { recursive: true }));
+
+// a replica makes a file by itself; log members fetch theirs at leisure, and a courier waits for that
+const cluster = clusterForTests(`
+apiVersion: holdfast.dev/v1alpha1
+kind: MemoryCluster
+metadata: {name: kept}
+spec: {numReplicasPerShard: 1, aclName: open-access, tlsEnabled: false, clusterMode: false}
+`);
+
+function backupTask(backup: string): BackupTask {
+  const source = cluster.backupSource;
+  if (source === null) throw new Error('it is formed');
+  return { ...access, ...source, task: 'backup', backup, source: 'manual' };
+}
+
+async function lastReport(task: Task): Promise<Report> {
+  const reports: Report[] = [];
+  await run(task, (report) => reports.push(report));
+  return reports[reports.length - 1];
+}
+
+/** All that lies in the place, with its size, whole or in the making. */
+function lying(): string {
+  const names = readdirSync(place, { recursive: true }).map(String);
+  const sizeOf = (name: string) => statSync(join(place, name), { throwIfNoEntry: false })?.size;
+  return names.map((name) => `${name} ${sizeOf(name)}`).join();
+}
+
+/**
+ * Runs a courier as a process of its own, and kills it as soon as `mostSeen` things were seen of it: that something in
+ * the place is new or has grown, or that it has said more.
+ */
+async function runCourier(task: Task, mostSeen: number) {
+  const file = join(folder, 'task.json');
+  writeFileSync(file, JSON.stringify(task));
+  let before = lying();
+  const courier = spawn(process.execPath, [BACKUP_MAIN, file], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const ended = once(courier, 'close');
+  let said = '';
+  courier.stdout.on('data', (text) => (said += text));
+  let seen = 0;
+  while (seen < mostSeen && courier.exitCode === null) {
+    await sleep(1);
+    const now = lying() + said;
+    if (now !== before) seen++;
+    before = now;
+  }
+  courier.kill('SIGKILL');
+  await ended;
+  return { seen, wasKilled: courier.signalCode === 'SIGKILL' };
+}
+
+test(`a backup whose courier is killed is made by the next one (seed ${seed})`, async () => {
+  const [{ port }] = cluster.endpoints;
+  const client = new Redis({ port });
+  for (let i = 0; i < KEYS; i++) await client.set(`key${i}`, 'x'.repeat(random.below(100_000)));
+  client.disconnect();
+  const whole = await runCourier(backupTask('whole'), Infinity);
+  expect(await lastReport(backupTask('whole'))).toMatchObject({ type: 'backup' });
+  let killed = 0;
+  const verdicts: (string | Report)[][] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    const task = backupTask(`round-${round}`);
+    // one after another from its start, when nothing is seen of it, to its end
+    const moment = ((round + random.below(1000) / 1000) / ROUNDS) * (whole.seen + 1);
+    if ((await runCourier(task, Math.floor(moment))).wasKilled) killed++;
+    const object = `kept/${task.cluster.clusterId}/${task.backup}.json`;
+    // what has a name is whole, also before anybody has looked after it
+    const isThere = existsSync(join(place, object));
+    if (isThere || round % 5 === 0) {
+      const { type } = await lastReport(task);
+      const verify = { ...access, task: 'verify', manifest: object } as const;
+      verdicts.push([type, await lastReport(verify)]);
+    }
+  }
+  expect(verdicts.length).toBeGreaterThanOrEqual(ROUNDS / 5);
+  for (const verdict of verdicts) {
+    expect(verdict).toMatchObject(['backup', { type: 'verified', records: KEYS }]);
+  }
+  expect(killed).toBeGreaterThan(0);
+}, 300_000);
+
+test(`one byte that is turned is found, wherever it is (seed ${seed})`, async () => {
+  const found = (await lastReport({ ...access, task: 'list' })) as Extract<
+    Report,
+    { type: 'list' }
+  >;
+  const { object, manifest } = found.backups.find((one) => one.manifest.backup === 'whole') ?? {};
+  const path = join(place, manifest?.parts[0].object ?? '');
+  const whole = readFileSync(path);
+  for (let round = 0; round < ROUNDS; round++) {
+    const damaged = Buffer.from(whole);
+    damaged[random.below(whole.length)] ^= 1 << random.below(8);
+    writeFileSync(path, damaged);
+    const report = await lastReport({ ...access, task: 'verify', manifest: object ?? '' });
+    expect(report).toMatchObject({ type: 'failed', code: 'Damaged' });
+  }
+  writeFileSync(path, whole);
+  expect(readdirSync(place)).toEqual(['kept']);
+});

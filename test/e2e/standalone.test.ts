@@ -1,0 +1,105 @@
+/**
+ * Clients that know no clusters, at the one name of a plain cluster, in a database of their own: whichever member they
+ * reach, nothing that was acknowledged is lost, and no read goes backwards. Beside them programs as people run them.
+ */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { driver } from './choose-driver.ts';
+import { ClientPod } from './client-pod.ts';
+import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
+import { type Load, underLoad } from './load.ts';
+import { PlainPrograms } from './standalone-programs.ts';
+import { eventually } from './shell.ts';
+
+const PASSWORD = 'app-user-password-0123456789';
+const SPEC = { clusterMode: false, numShards: 1, numReplicasPerShard: 1, aclName: 'my-app-acl' };
+
+const cluster = driver();
+let namespace: Namespace;
+let load: Load;
+let programs: PlainPrograms;
+
+beforeAll(async () => {
+  namespace = await Namespace.create('e2e-plain');
+  await namespace.apply(
+    secret('app-user-password', { password: PASSWORD }),
+    user('app-user', 'on ~* &* +@all', ['app-user-password']),
+    acl('my-app-acl', ['app-user']),
+    memoryCluster('shop', SPEC),
+  );
+  await namespace.ready('shop');
+  await namespace.settled('shop');
+  // beside the replica: what happens to the primary's node happens to no client
+  const { node } = await primary();
+  const other = (await cluster.nodes()).find(({ name }) => name !== node);
+  const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: other?.name ?? '' });
+  const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
+  load = { namespace, pod, settings, plain: true };
+  programs = new PlainPrograms(pod, `rediss://app-user:${PASSWORD}@shop:6379/4`);
+  await programs.getOn('at first');
+});
+
+afterEach(async () => {
+  await cluster.heal();
+  await namespace.settled('shop', 300_000);
+});
+
+afterAll(async () => {
+  await namespace.drop();
+});
+
+async function primary(): Promise<{ readonly pod: string; readonly node: string }> {
+  const { status } = await namespace.cluster('shop');
+  const pod = `${status.shards[0].primary}-0`;
+  const { spec } = await namespace.get('pod', pod);
+  return { pod, node: String(spec?.['nodeName']) };
+}
+
+async function expectNothingLost(what: string, fault: () => Promise<void>): Promise<void> {
+  for (const { violations, acknowledged } of await underLoad(load, what, fault)) {
+    expect(violations.slice(0, 5)).toEqual([]);
+    expect(acknowledged).toBeGreaterThan(100);
+  }
+  // a program that waits for an answer of a node that is cut off may do so until it is back
+  await cluster.heal();
+  await programs.getOn(what);
+}
+
+test("the primary's node is cut off from the other two", async () => {
+  const { node } = await primary();
+  await expectNothingLost('plain, node cut off', async () => {
+    for (const { name } of await cluster.nodes()) {
+      if (name !== node) await cluster.cutLink(node, name);
+    }
+  });
+});
+
+test('the primary pod is deleted with grace 0', async () => {
+  const { pod } = await primary();
+  await expectNothingLost('plain, pod deleted', async () => {
+    await namespace.kubectl('delete', 'pod', pod, '--grace-period=0', '--force', '--wait=false');
+  });
+});
+
+test('more memory restarts every member', async () => {
+  const resources = { limits: { memory: '640Mi' } };
+  await expectNothingLost('plain, rollout', async () => {
+    await namespace.apply(memoryCluster('shop', { ...SPEC, resources }));
+    await eventually('the data members are restarted', 240_000, async () => {
+      const { status } = await namespace.cluster('shop');
+      const limit = status.effective?.resources.limits.memory;
+      return limit === '640Mi' && status.pendingUpdates === undefined ? true : undefined;
+    });
+  });
+});
+
+test('after all that the programs have lost nothing but what was cut off on its way to a worker', async () => {
+  const tooMuch: unknown[] = [];
+  for (const { name, mayLose, done, lost, twice } of await programs.stop()) {
+    console.log(
+      `e2e: ${name}: ${done} done, ${lost.length} lost, ${twice.length} done twice`,
+      ...lost,
+    );
+    if (lost.length > mayLose) tooMuch.push({ name, lost });
+  }
+  expect(tooMuch).toEqual([]);
+});

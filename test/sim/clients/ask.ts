@@ -1,0 +1,22 @@
+/** How tests do one thing after the other with a shard, in its own time. */
+import type { Reply, SimConnection } from './client.ts';
+import type { SimShard } from '../parts/shard.ts';
+
+const PATIENCE_MS = 5000;
+
+export function pass({ world }: SimShard, ms: number): void {
+  world.runUntil(world.nowMs + ms);
+}
+
+/** The reply to a command; undefined when the member closes the connection instead. */
+export function ask(
+  { world }: SimShard,
+  client: SimConnection,
+  ...words: string[]
+): Reply | undefined {
+  const before = client.replies.length;
+  client.command(...words);
+  const answered = (): boolean => client.replies.length > before || client.closedByMember;
+  if (!world.runWhile(answered, PATIENCE_MS)) throw new Error(`no reply to ${words.join(' ')}`);
+  return client.replies.length > before ? client.replies.at(-1) : undefined;
+}

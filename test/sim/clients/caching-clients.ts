@@ -1,0 +1,115 @@
+/**
+ * Clients that cache what they read (CLIENT TRACKING), at any data member, and one that goes on writing the same keys.
+ * At the end, with nothing under way, no cache holds an old value.
+ */
+import { rule } from '#node/raft/testing/rules.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
+import type { SimShard } from '../parts/shard.ts';
+import { SideClients } from './side-clients.ts';
+import { connectTo, type Workload } from './workload.ts';
+
+const CACHERS = 3;
+/** In this time everything that is under way arrives. */
+const SETTLE_MS = 600;
+const CACHED_KEYS = ['a', 'b', 'c', 'd'].map((name) => `{cached}${name}`);
+
+/** What one connection has read and was not told to forget. */
+type Cache = Map<string, Reply>;
+
+export class Cachers extends SideClients {
+  /** Times that a cache was told of changes. */
+  told = 0;
+  readonly #caches = new Set<Cache>();
+  #writes = 0;
+  #hint = '';
+
+  /** @param workload whose quiet times these clients keep. */
+  constructor(shard: SimShard, workload: Workload, seed: number) {
+    super(shard, workload, seed ^ 0xcac4e);
+    this.later(5, () => this.#write());
+    for (let i = 0; i < CACHERS; i++) this.later(5, () => this.#cache());
+  }
+
+  /** Ends them: when all that was told has come, every cache has what the shard has. */
+  finish(mostMs: number): void {
+    const { world } = this.shard;
+    this.running = false;
+    world.runUntil(world.nowMs + SETTLE_MS);
+    const values = this.askPrimary(mostMs, ['MGET', ...CACHED_KEYS]);
+    const outdated = this.#outdated(values);
+    rule(outdated.length === 0, 'W6 no cache keeps what it was not told about', () => outdated);
+  }
+
+  /** What differs from `values`, those of {@link CACHED_KEYS}, in any cache. */
+  #outdated(values: readonly Reply[]): string[] {
+    return [...this.#caches].flatMap((cache) =>
+      CACHED_KEYS.flatMap((key, at) =>
+        cache.has(key) && cache.get(key) !== values[at]
+          ? [
+              `${key} is ${JSON.stringify(values[at])}, and cached as ${JSON.stringify(cache.get(key))}`,
+            ]
+          : [],
+      ),
+    );
+  }
+
+  /** One write on a connection of its own, whatever becomes of it. */
+  #write(): void {
+    this.later(15, () => this.#write());
+    const connection = connectTo(this.shard, this.#hint, this.random);
+    if (connection === null) return;
+    connection.onReply = (reply) => {
+      if (reply instanceof ReplyError) this.#hint = movedTo(reply.line);
+      this.shard.world.after(0, () => connection.leave());
+    };
+    const key = CACHED_KEYS[this.random.below(CACHED_KEYS.length)];
+    connection.command('SET', key, String(++this.#writes));
+  }
+
+  /** Caches what one member says until the connection ends. */
+  #cache(): void {
+    const connection = connectTo(this.shard, '', this.random);
+    if (connection === null) {
+      this.later(20, () => this.#cache());
+      return;
+    }
+    const cache: Cache = new Map();
+    /** Keys that were asked for, in that order. */
+    const asked: string[] = [];
+    let greetings = 3;
+    this.#caches.add(cache);
+    connection.onClosed = () => {
+      this.#caches.delete(cache);
+      this.later(20, () => this.#cache());
+    };
+    connection.onReply = (reply) => {
+      if (Array.isArray(reply) && reply[0] === 'invalidate') {
+        this.told++;
+        const [, keys] = reply;
+        if (Array.isArray(keys)) for (const key of keys) cache.delete(key as string);
+        else cache.clear();
+      } else if (greetings > 0) {
+        greetings--;
+        // a member that has just started admits nobody yet
+        if (reply instanceof ReplyError) this.shard.world.after(0, () => connection.leave());
+      } else {
+        const key = asked.shift();
+        if (key !== undefined && !(reply instanceof ReplyError)) cache.set(key, reply);
+      }
+    };
+    connection.commands([['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON'], ['READONLY']]);
+    this.#read(connection, cache, asked);
+  }
+
+  #read(connection: SimConnection, cache: Cache, asked: string[]): void {
+    this.later(10, () => {
+      if (connection.closedByMember) return;
+      const key = CACHED_KEYS[this.random.below(CACHED_KEYS.length)];
+      if (!cache.has(key) && !asked.includes(key)) {
+        asked.push(key);
+        connection.command('GET', key);
+      }
+      this.#read(connection, cache, asked);
+    });
+  }
+}

@@ -1,0 +1,109 @@
+/** A client that empties one shard now and then: what was there before is gone, and what was not there stays. */
+import { utf8 } from '#base/bytes.ts';
+import { slotOfKey } from '#base/slot.ts';
+import { ReplyError } from './client.ts';
+import type { Crew } from './migration-clients.ts';
+import type { SimMember } from '../parts/member.ts';
+import type { MovingMoments } from '../migration/moments.ts';
+import type { SimShard } from '../parts/shard.ts';
+
+const KEYS = Array.from({ length: 12 }, (_, i) => `flushed${i}`);
+const SLOTS = KEYS.map((key) => slotOfKey(utf8(key), 0, key.length));
+
+/** @param moments when given it is mostly done while the shard is being told that slots are its own. */
+export function flusher(crew: Crew, moments: MovingMoments | null): void {
+  const { shards, world } = crew.cluster;
+  let round = 0;
+  let isUnclear = false;
+  crew.join(100, (client, next) => {
+    const value = String(++round);
+    const each = (at: number, then: () => void, words: (key: string) => string[]): void => {
+      if (at === KEYS.length) then();
+      else {
+        client.send(words(KEYS[at]), (reply) => {
+          if (reply === undefined) next();
+          else each(at + 1, then, words);
+        });
+      }
+    };
+    const flushSoon = (): void => {
+      const anywhere = shards[world.random.below(shards.length)];
+      if (moments === null || world.random.chance(0.3)) {
+        flush(anywhere);
+        return;
+      }
+      let isBegun = false;
+      const begin = (shard: SimShard): void => {
+        if (!isBegun) flush(shard);
+        isBegun = true;
+      };
+      moments.arm('verdict', (_from, { shard }) =>
+        world.after(world.between(0, 3), () => begin(shard)),
+      );
+      world.after(500, () => begin(anywhere));
+    };
+    const flush = (shard: SimShard): void => {
+      const place = shard.primary;
+      if (place === undefined) {
+        next();
+        return;
+      }
+      const before = epochsAt(place);
+      const startMs = world.nowMs;
+      crew.flushes++;
+      crew.flushing = true;
+      const connection = shard.connect(place);
+      connection.onReply = (reply) => {
+        connection.onClosed = () => {};
+        const after = epochsAt(place);
+        crew.flushes++;
+        crew.flushing = isUnclear;
+        const isQuick = !isUnclear && world.nowMs - startMs < 50;
+        // not while the member is in the middle of its replies
+        world.after(0, () => {
+          connection.leave();
+          if (reply instanceof ReplyError) next();
+          else check(0, before, after, isQuick);
+        });
+      };
+      connection.onClosed = () => {
+        // it may still happen, if it is in a log
+        isUnclear = true;
+        next();
+      };
+      connection.command('FLUSHALL');
+    };
+    const check = (
+      at: number,
+      before: readonly number[],
+      after: readonly number[],
+      isQuick: boolean,
+    ): void => {
+      if (at === KEYS.length) {
+        next();
+        return;
+      }
+      client.send(['GET', KEYS[at]], (reply) => {
+        if (reply === undefined) {
+          next();
+          return;
+        }
+        const isSame = before[at] === after[at];
+        if (isSame && before[at] > 0 && reply !== null) crew.wrong(`${KEYS[at]} outlives FLUSHALL`);
+        if (isSame && before[at] === 0 && isQuick && reply !== value) {
+          crew.wrong(`${KEYS[at]} is gone by a FLUSHALL of another shard`);
+        }
+        check(at + 1, before, after, isQuick);
+      });
+    };
+    each(0, flushSoon, (key) => ['SET', key, value]);
+  });
+}
+
+/** At which epoch the shard of this member owns each of the keys; 0: it does not. */
+function epochsAt({ member }: SimMember): readonly number[] {
+  const ranges = member?.ownership.ranges ?? [];
+  return SLOTS.map(
+    (slot) => ranges.find(({ first, last }) => slot >= first && slot <= last)?.epoch ?? 0,
+  );
+}

@@ -1,0 +1,91 @@
+/**
+ * Subscribers at all data members, and a client that tells them of each key that it writes. Nobody hears of a write
+ * that is lost (W10): at the end all keys that anybody heard of are there.
+ *
+ * One seed in four has them (profile.ts): what clients send changes a run, and older seeds were to stay as they were.
+ */
+import { rule } from '#node/raft/testing/rules.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
+import type { SimShard } from '../parts/shard.ts';
+import { SideClients } from './side-clients.ts';
+import { connectTo, type Workload } from './workload.ts';
+
+const CHANNEL = 'written';
+const SUBSCRIBERS = 3;
+
+export class Listeners extends SideClients {
+  /** Messages that came. */
+  messages = 0;
+  readonly #heard = new Set<string>();
+  /** Their writes were refused, or may have been, but not the messages. */
+  readonly #unsure = new Set<string>();
+  #keys = 0;
+  /** Where the writer was sent to, '' for anywhere. */
+  #hint = '';
+
+  /** @param workload whose quiet times these clients keep. */
+  constructor(shard: SimShard, workload: Workload, seed: number) {
+    super(shard, workload, seed ^ 0x11573);
+    this.later(5, () => this.#write(null));
+    for (let i = 0; i < SUBSCRIBERS; i++) this.later(5, () => this.#listen());
+  }
+
+  /** Ends them: what a subscriber has heard of is there. */
+  finish(mostMs: number): void {
+    this.running = false;
+    const keys = [...this.#heard].filter((key) => !this.#unsure.has(key));
+    const [, ...found] = this.askPrimary(mostMs, ['MGET', '{told}0', ...keys]);
+    const lost = keys.filter((_, at) => found[at] !== 'x');
+    rule(lost.length === 0, 'W10 nobody hears of a write that is lost', () => lost);
+  }
+
+  #write(kept: SimConnection | null): void {
+    const connection = kept ?? connectTo(this.shard, this.#hint, this.random);
+    if (connection === null) {
+      this.later(20, () => this.#write(null));
+      return;
+    }
+    const key = `{told}${++this.#keys}`;
+    const set = ['SET', key, 'x'];
+    const publish = ['PUBLISH', CHANNEL, key];
+    const commands = [
+      [set, publish],
+      [['MULTI'], set, publish, ['EXEC']],
+      [['MULTI'], publish, set, ['EXEC']],
+    ][this.random.below(3)];
+    const replies: Reply[] = [];
+    // a replica refuses the write alone, and its reply may never come; EXEC refuses both
+    const isApart = commands.length === 2;
+    if (isApart) this.#unsure.add(key);
+    const { end } = this.request(connection, 10, (again) => this.#write(again));
+    connection.onReply = (reply) => {
+      replies.push(reply);
+      if (reply instanceof ReplyError) {
+        this.#unsure.add(key);
+        this.#hint = movedTo(reply.line) || this.#hint;
+      } else if (isApart && replies.length === 1) {
+        this.#unsure.delete(key);
+      }
+      if (replies.length === commands.length) end(this.#unsure.has(key) ? null : connection);
+    };
+    connection.commands(commands);
+  }
+
+  /** Listens at one member until it is gone. */
+  #listen(): void {
+    const connection = connectTo(this.shard, '', this.random);
+    if (connection === null) {
+      this.later(20, () => this.#listen());
+      return;
+    }
+    connection.onClosed = () => this.later(20, () => this.#listen());
+    connection.onReply = (reply) => {
+      if (!Array.isArray(reply) || reply[0] !== 'message') return;
+      const [, channel, key] = reply;
+      rule(channel === CHANNEL && typeof key === 'string', 'messages are whole', () => reply);
+      this.messages++;
+      this.#heard.add(key);
+    };
+    connection.command('SUBSCRIBE', CHANNEL);
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * A queue of jobs: a client adds them to a list, and workers wait for them there (BLMOVE), which puts each that is
+ * handed out at the end of another list. Nobody is handed a job that another had, or that is lost later; none that was
+ * added is lost; and whoever waits is served or sent away, also when his member leads no more.
+ *
+ * One seed in four has them (profile.ts): what clients send changes a run, and older seeds were to stay as they were.
+ */
+import { rule } from '#node/raft/testing/rules.ts';
+import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
+import type { SimShard } from '../parts/shard.ts';
+import { SideClients } from './side-clients.ts';
+import { connectTo, type Workload } from './workload.ts';
+
+const JOBS = '{queue}jobs';
+const DONE = '{queue}done';
+const WORKERS = 4;
+/** How often a worker goes away while it waits. */
+const LEAVE_CHANCE = 0.05;
+
+export class Workers extends SideClients {
+  /** Jobs that were added, and acknowledged. */
+  readonly added = new Set<string>();
+  readonly handedOut = new Set<string>();
+  #jobs = 0;
+  /** Who has been handed a job since {@link finish} began. */
+  #served = new Set<number>();
+  /** Where clients were sent to last, '' for anywhere. */
+  #hint = '';
+
+  /** @param workload whose quiet times these clients keep. */
+  constructor(shard: SimShard, workload: Workload, seed: number) {
+    super(shard, workload, seed ^ 0x90b5);
+    this.later(5, () => this.#add(null));
+    for (let i = 0; i < WORKERS; i++) this.later(5, () => this.#work(i, null));
+  }
+
+  #connect(): SimConnection | null {
+    const connection = connectTo(this.shard, this.#hint, this.random);
+    this.#hint = '';
+    return connection;
+  }
+
+  #add(kept: SimConnection | null): void {
+    const connection = kept ?? this.#connect();
+    if (connection === null) {
+      this.later(20, () => this.#add(null));
+      return;
+    }
+    const jobs = Array.from({ length: 1 + this.random.below(3) }, () => `job${++this.#jobs}`);
+    const { end } = this.request(connection, 15, (again) => this.#add(again));
+    connection.onReply = (reply) => {
+      if (reply instanceof ReplyError) {
+        this.#hint = movedTo(reply.line);
+        end(null);
+        return;
+      }
+      for (const job of jobs) this.added.add(job);
+      end(connection);
+    };
+    connection.command('RPUSH', JOBS, ...jobs);
+  }
+
+  #work(worker: number, kept: SimConnection | null): void {
+    const connection = kept ?? this.#connect();
+    if (connection === null) {
+      this.later(20, () => this.#work(worker, null));
+      return;
+    }
+    connection.onClosed = () => this.later(20, () => this.#work(worker, null));
+    connection.onReply = (reply) => {
+      if (reply instanceof ReplyError) {
+        this.#hint = movedTo(reply.line);
+        connection.onClosed = () => {};
+        this.shard.world.after(0, () => connection.leave());
+        this.later(20, () => this.#work(worker, null));
+        return;
+      }
+      if (typeof reply === 'string') this.#handedOut(worker, reply);
+      // not from inside of the member that has just answered
+      this.later(8, () => {
+        if (!connection.closedByMember) this.#work(worker, connection);
+      });
+    };
+    // most wait for ever
+    const seconds = this.random.chance(0.8) ? '0' : '0.02';
+    connection.command('BLMOVE', JOBS, DONE, 'LEFT', 'RIGHT', seconds);
+    if (this.random.chance(LEAVE_CHANCE)) this.later(10, () => connection.leave());
+  }
+
+  #handedOut(worker: number, job: string): void {
+    rule(!this.handedOut.has(job), 'no job is handed out twice', () => job);
+    this.handedOut.add(job);
+    this.#served.add(worker);
+  }
+
+  /** The shard is whole again: every worker is served, and every job is where it belongs. */
+  finish(mostMs: number): void {
+    const { world } = this.shard;
+    this.#served.clear();
+    const served = world.runWhile(() => this.#served.size === WORKERS, mostMs);
+    rule(served, 'who waits for a key is served or sent away', () => [...this.#served]);
+    this.running = false;
+    world.runUntil(world.nowMs + 600);
+    const lists = this.askPrimary(
+      mostMs,
+      ['MULTI'],
+      ['LRANGE', JOBS, '0', '-1'],
+      ['LRANGE', DONE, '0', '-1'],
+      ['EXEC'],
+    );
+    this.#compare(lists);
+  }
+
+  #compare(lists: readonly Reply[]): void {
+    const [waiting, done] = lists.map((list) => (Array.isArray(list) ? list.map(String) : []));
+    const all = new Set([...waiting, ...done]);
+    const twice = all.size < waiting.length + done.length;
+    rule(!twice, 'a job that was moved is in one place', () => [waiting, done]);
+    const lost = [...this.added].filter((job) => !all.has(job));
+    rule(lost.length === 0, 'no job that was added is lost', () => lost);
+    const kept = new Set(done);
+    const back = [...this.handedOut].filter((job) => !kept.has(job));
+    rule(back.length === 0, 'what was handed out stays so', () => back);
+  }
+}

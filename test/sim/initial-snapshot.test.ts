@@ -1,0 +1,86 @@
+/** A shard that begins with the content of a backup: what every first voter holds before there is a log. */
+import { expect, test } from 'vitest';
+import { Driver } from '#node/keyspace/testing/driver.ts';
+import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { ask } from './clients/ask.ts';
+import type { SimConnection } from './clients/client.ts';
+import type { SimMember } from './parts/member.ts';
+import { SimShard } from './parts/shard.ts';
+
+const KEYS = 500;
+
+/** What a courier brings: keys alone, right after entry 1 of a log that there never was. */
+function seedFor(voters: readonly string[]): Uint8Array {
+  const { keyspace, set } = withKeys();
+  set('last', 'of the backup');
+  return fileOf(keyspace, {
+    ...HEAD,
+    index: 1,
+    term: 1,
+    configIndex: 0,
+    membership: { voters, learners: [] },
+    settings: new Uint8Array(0),
+  });
+}
+
+function withKeys(): { keyspace: Driver['keyspace']; set: (key: string, value: string) => void } {
+  const driver = new Driver('primary');
+  for (let i = 0; i < KEYS; i++) driver.set(`key${i}`, `${i}`.padStart(50, '.'));
+  return { keyspace: driver.keyspace, set: (key, value) => driver.set(key, value) };
+}
+
+function expectContent(shard: SimShard): SimConnection {
+  const client = shard.connect(shard.ready());
+  expect(ask(shard, client, 'DBSIZE')).toBeGreaterThan(KEYS);
+  expect(ask(shard, client, 'GET', 'last')).toBe('of the backup');
+  expect(ask(shard, client, 'GET', 'key499')).toBe('499'.padStart(50, '.'));
+  return client;
+}
+
+test.each([1, 2, 3])(
+  'whoever falls, and when, the shard has all of it and what was written since (%i)',
+  (seed) => {
+    const shard = new SimShard({ seed: 300 + seed, begin: seedFor });
+    const { world } = shard;
+    // before anybody leads, while one does, and in pairs
+    for (let round = 0; round < 6; round++) {
+      world.runUntil(world.nowMs + world.between(0, 400));
+      const fallen = shard.members.filter(() => world.random.chance(0.5));
+      for (const place of fallen) shard.crash(place);
+      world.runUntil(world.nowMs + world.between(0, 200));
+      for (const place of fallen) expect(shard.start(place)).toBe(true);
+    }
+    const client = expectContent(shard);
+    expect(ask(shard, client, 'SET', 'new', 'value')).toBe('OK');
+    for (const place of shard.members) shard.crash(place);
+    for (const place of shard.members) shard.start(place);
+    expect(ask(shard, expectContent(shard), 'GET', 'new')).toBe('value');
+    for (const { disk } of shard.members) expect(disk.base.index).toBeGreaterThanOrEqual(1);
+  },
+);
+
+test('a member that lost its disk gets what the shard began with as a snapshot', () => {
+  const shard = new SimShard({ seed: 307, begin: seedFor });
+  const primary = shard.ready();
+  expectContent(shard);
+  const replica = shard.members.find((place) => place !== primary && place.kind === 'data');
+  if (replica === undefined) throw new Error('no replica');
+  replica.lost = true;
+  shard.crash(replica);
+  const newcomer = shard.add('data');
+  expect(newcomer.disk.snapshots.files).toEqual([]);
+  shard.start(newcomer);
+  const change = (kind: 'add-learner' | 'promote', id: string): void => {
+    const asked = shard.ask(primary, ({ raft }) =>
+      raft.proposeMembership({ kind, id }, raft.configIndex, primary.clock.monotonicMs()),
+    );
+    expect(asked).toHaveProperty('index');
+  };
+  change('add-learner', newcomer.id);
+  const level = ({ member }: SimMember): boolean =>
+    member?.applier.appliedIndex === primary.member?.raft.commitIndex;
+  expect(shard.world.runWhile(() => level(newcomer), 10_000)).toBe(true);
+  expect(newcomer.disk.snapshots.files.map(({ index }) => index)).toEqual([1]);
+  expect(newcomer.digest().digest).toBe(primary.digest().digest);
+  expect(newcomer.member?.keyspace.size).toBe(KEYS + 1);
+});

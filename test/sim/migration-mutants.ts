@@ -1,0 +1,132 @@
+/** Planted bugs of slots that move, each against a sentence that forbids it; `migration/run.ts` must catch them. */
+import type { Mutant } from './mutants.ts';
+
+const DEPARTURE = 'src/node/migration/slot-export.ts';
+const LEDGER = 'src/node/migration/ledger.ts';
+const MOVES = 'src/node/migration/migrations.ts';
+const ARRIVALS = 'src/node/migration/slot-imports.ts';
+
+function mutant(name: string, file: string, find: string, replace: string): Mutant {
+  return { name: `moves: ${name}`, moves: true, patches: [{ file, find, replace }] };
+}
+
+export const MOVING_MUTANTS: readonly Mutant[] = [
+  mutant(
+    'released before the target is prepared',
+    DEPARTURE,
+    '    this.#isPrepared = true;\n',
+    "    this.#isPrepared = true;\n    this.phase = 'deciding';\n    this.#index = 0;\n",
+  ),
+  mutant(
+    'a new primary does not abort',
+    MOVES,
+    "encodeMoveEntry({ op: 'abort', number }));\n    if",
+    "encodeMoveEntry({ op: 'release', number }));\n    if",
+  ),
+  mutant(
+    'writes are not held back',
+    MOVES,
+    'departure?.holds === true && (isWrite || departure.holdsAll)',
+    'departure?.holds === true && slot === -2',
+  ),
+  mutant('reads go on while it is decided', MOVES, '(isWrite || departure.holdsAll)', 'isWrite'),
+  mutant(
+    'effects are not passed on',
+    DEPARTURE,
+    'if (effects.length > this.#passed) {',
+    'if (effects.length > this.#passed && this.#out.length < 0) {',
+  ),
+  mutant(
+    'a checkpoint while keys lie aside',
+    MOVES,
+    'return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;',
+    'return false;',
+  ),
+  mutant(
+    'a snapshot does not say which slots are owned',
+    'src/node/shard/snapshots/checkpoints.ts',
+    'ownership: ownership.logged ? encodeOwnership(ownership.ranges) : NO_PAYLOAD,',
+    'ownership: NO_PAYLOAD,',
+  ),
+  mutant(
+    'a snapshot does not say what moves',
+    'src/node/shard/member.ts',
+    'return this.slotMoves.ledger.encode();',
+    'return new Uint8Array(0);',
+  ),
+  mutant(
+    'FLUSHALL between prepared and the verdict',
+    MOVES,
+    'if (slot < 0) return isWrite && this.#isAboutToOwn;',
+    'if (slot < 0) return false;',
+  ),
+  mutant('the epoch does not rise', LEDGER, 'epoch: epoch + 1 }', 'epoch }'),
+  mutant('the time of the source is forgotten', LEDGER, 'return preparedMs;', 'return 0;'),
+  mutant(
+    'who may not lead any more says that a move has ended',
+    ARRIVALS,
+    'if (this.#host.isSure()) this',
+    'this',
+  ),
+  mutant(
+    'a verdict is forgotten before the target has confirmed it',
+    MOVES,
+    "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n",
+    "    this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });\n" +
+      "    telling.forgetIndex = this.#host.propose(encodeMoveEntry({ op: 'forget', number }));\n",
+  ),
+  mutant(
+    'writes that were held back for too long go on without a verdict',
+    DEPARTURE,
+    'this.#giveUp(`shard ${to} took too long to take over`);',
+    'this.holds = false;',
+  ),
+  mutant(
+    'WATCH does not hear that slots went and came',
+    'src/node/keyspace/watches.ts',
+    'if (table < first || table > last) continue;\n      heard.writes++;',
+    'if (table < first || table > last) continue;',
+  ),
+  {
+    name: 'moves: two moves of one slot leave at a time',
+    moves: true,
+    // a goal for another shard begins its move beside the one under way, and the log takes both
+    patches: [
+      { file: LEDGER, find: ' || this.#isLeaving(first, last)', replace: '' },
+      {
+        file: MOVES,
+        find: '    this.#goal = goal;\n',
+        replace: `this.#goal = goal;
+          if (this.#departure?.holdsAll && this.#departure.order.to !== goal[0].shard &&
+              this.#departure.order.first === this.#nextSlice()?.first) {
+            this.beside = this.#departure;
+            this.#departure = null;
+          }`,
+      },
+      {
+        file: MOVES,
+        find: 'if (number === this.#departure?.number) return;',
+        replace: `if (number === this.#departure?.number) return;
+          if (number === this.beside?.number) return this.beside.run(nowMs);`,
+      },
+      {
+        file: MOVES,
+        find: '      this.#ended(frame.number);\n',
+        replace: `this.#ended(frame.number);
+          } else if (frame.number === this.beside?.number) { this.beside.heard(frame, nowMs);`,
+      },
+    ],
+  },
+  mutant(
+    'two moves of one slot come at a time',
+    LEDGER,
+    'if (other.first <= last && first <= other.last) return;',
+    'if (other.from === from && other.number === number) return;',
+  ),
+  mutant(
+    "a shard's name is used again",
+    'src/operator/topology/shards.ts',
+    '[...records.formed, ...records.retired].map',
+    'records.formed.map',
+  ),
+];

@@ -1,0 +1,179 @@
+/** Slots that move between simulated shards while clients write, and through faults at any moment of it. */
+import { expect, test } from 'vitest';
+import { slotOfKey } from '#base/slot.ts';
+import { utf8 } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
+import type { Reply } from './clients/client.ts';
+import { SimCluster } from './parts/cluster.ts';
+import { counter, Crew } from './clients/migration-clients.ts';
+import { ClusterClient } from './migration/movers.ts';
+import { MovingMoments } from './migration/moments.ts';
+import { moveThroughFaults } from './migration/run.ts';
+import { tellTheWrongOne } from './migration/scenarios.ts';
+
+const HALVES = [[[0, 8191]], [[8192, 16383]]] as const;
+
+function slotOf(key: string): number {
+  const bytes = utf8(key);
+  return slotOfKey(bytes, 0, bytes.length);
+}
+
+test('a range of slots moves with its keys, and clients are sent on', () => {
+  const cluster = new SimCluster(HALVES, { seed: 1 });
+  cluster.ready();
+  const [source, target] = cluster.shards;
+  const client = new ClusterClient(cluster);
+  for (let i = 0; i < 300; i++) expect(client.ask('SET', `k${i}`, String(i))).toBe('OK');
+  expect(client.ask('RPUSH', 'list', 'a', 'b')).toBe(2);
+  source.primary?.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: [[0, 4095]] }]);
+  cluster.pass(3000);
+  expect(source.primary?.member?.ownership.spans).toEqual([[4096, 8191]]);
+  expect(target.primary?.member?.ownership.spans).toEqual([
+    [0, 4095],
+    [8192, 16383],
+  ]);
+  for (let i = 0; i < 300; i++) expect(client.ask('GET', `k${i}`)).toBe(String(i));
+  const moved = Array.from({ length: 300 }, (_, i) => `k${i}`).filter((key) => slotOf(key) < 4096);
+  expect(moved.length).toBeGreaterThan(10);
+  expect(cluster.shards.flatMap((shard) => shard.divergence())).toEqual([]);
+});
+
+test('a FLUSHALL at the target stands in the log where it was executed, whenever the slots come', () => {
+  for (let delayMs = 0; delayMs < 40; delayMs += 2) {
+    const cluster = new SimCluster(HALVES, { seed: 1, durability: 'async' });
+    cluster.ready();
+    const [source, target] = cluster.shards;
+    const client = new ClusterClient(cluster);
+    for (let i = 0; i < 40; i++) client.ask('SET', `k${i}`, String(i));
+    source.primary?.member?.slotMoves.moves.setGoal([{ shard: target.name, slots: [[0, 4095]] }]);
+    cluster.pass(delayMs);
+    const place = target.primary;
+    invariant(place !== undefined, 'the target has a primary');
+    const connection = target.connect(place);
+    const replies: Reply[] = [];
+    connection.onReply = (reply) => replies.push(reply);
+    connection.command('FLUSHALL');
+    cluster.pass(1000);
+    expect(replies, `it does not wait for ever, ${delayMs} ms after the goal`).toEqual(['OK']);
+    expect(place.member?.ownership.owns(0)).toBe(true);
+    const differences = cluster.shards.flatMap((shard) => shard.divergence());
+    expect(differences, `${delayMs} ms after the goal`).toEqual([]);
+  }
+});
+
+test('a shard gives up keys whose source is gone for long, and makes snapshots again', () => {
+  const cluster = new SimCluster(HALVES, { seed: 1 });
+  cluster.ready();
+  const [source, target] = cluster.shards;
+  const client = new ClusterClient(cluster);
+  const keys = Array.from({ length: 30 }, (_, i) => `{k}${i}`);
+  expect(slotOf(keys[0])).toBeLessThan(8192);
+  for (const key of keys) client.ask('SET', key, 'x'.repeat(100_000));
+  const goal = [{ shard: target.name, slots: [[0, 8191]] as const }];
+  source.primary?.member?.slotMoves.moves.setGoal(goal);
+  const coming = () => [...(target.primary?.member?.slotMoves.ledger.coming.values() ?? [])];
+  const isUnderWay = (): boolean => coming().some(({ pieces }) => pieces > 0);
+  expect(cluster.world.runWhile(isUnderWay, 5000)).toBe(true);
+  for (const place of source.members) source.crash(place, true);
+  cluster.pass(25_000);
+  expect(coming()).toMatchObject([{ preparedMs: 0 }]);
+  expect(target.primary?.member?.holdsCheckpoint).toBe(true);
+  cluster.pass(10_000);
+  expect(coming()).toEqual([]);
+  expect(target.primary?.member?.holdsCheckpoint).toBe(false);
+  expect(target.primary?.member?.keyspace.aside.size).toBe(0);
+
+  for (const place of source.members) source.start(place);
+  cluster.pass(3000);
+  source.primary?.member?.slotMoves.moves.setGoal(goal);
+  const isDone = (): boolean => target.primary?.member?.ownership.isWhole === true;
+  expect(cluster.world.runWhile(isDone, 20_000)).toBe(true);
+  for (const key of keys) expect(client.ask('STRLEN', key)).toBe(100_000);
+});
+
+/** A string of 4 MB that is about to move; what is said of it, with `!` while writes are held back. */
+function largeMove() {
+  const cluster = new SimCluster(HALVES, { seed: 1 });
+  cluster.ready();
+  const [source, target] = cluster.shards;
+  const client = new ClusterClient(cluster);
+  client.ask('SETRANGE', 'k', '4000000', 'x');
+  const moves = source.primary?.member?.slotMoves.moves;
+  invariant(moves !== undefined, 'the source has a primary');
+  const slot = slotOf('k');
+  const said: string[] = [];
+  const moments = new MovingMoments(cluster);
+  moments.onFrame = ({ type }) => {
+    if (/^(digested|prepare|refused)$/.test(type))
+      said.push(moves.parks(slot, true) ? `${type}!` : type);
+  };
+  const move = (): string[] => {
+    moves.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
+    const isDone = (): boolean => target.primary?.member?.ownership.owns(slot) === true;
+    expect(cluster.world.runWhile(isDone, 30_000)).toBe(true);
+    expect(moves.status(0).lastFailure).toBeNull();
+    return said;
+  };
+  return { moments, client, move };
+}
+
+test('a large value is digested at both ends before writes are held back', () => {
+  const { client, moments, move } = largeMove();
+  moments.arm('digest', () => client.send(['INCR', '{k}beside'], () => {}));
+  expect(move()).toEqual(['digested', 'prepare!']);
+});
+
+test('a large value that has changed since is digested again, in steps as well', () => {
+  const { client, moments, move } = largeMove();
+  moments.arm('digest', () => client.send(['SETRANGE', 'k', '0', 'y'], () => {}));
+  expect(move()).toContain('digested!');
+  expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
+});
+
+test('a large value moves to a shard whose version does not digest ahead', () => {
+  const { moments, move } = largeMove();
+  moments.lose('digest');
+  expect(move()).toEqual(['prepare!']);
+});
+
+test('slots go to and fro while clients count, and no count is lost', () => {
+  const cluster = new SimCluster(HALVES, { seed: 2 });
+  cluster.ready();
+  const crew = new Crew(cluster);
+  for (let i = 0; i < 20; i++) counter(crew, `counter${i}`);
+  const [one, two] = cluster.shards;
+  for (let round = 0; round < 4; round++) {
+    const [from, to] = round % 2 === 0 ? [one, two] : [two, one];
+    from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [[0, 16383]] }]);
+    const isDone = (): boolean => from.primary?.member?.ownership.spans.length === 0;
+    expect(cluster.world.runWhile(isDone, 5000)).toBe(true);
+  }
+  crew.end();
+  expect(crew.acknowledged).toBeGreaterThan(500);
+});
+
+test('a primary that was replaced does not say that a move is over of which it never heard', () => {
+  const cluster = new SimCluster(HALVES, { seed: 1 });
+  cluster.ready();
+  tellTheWrongOne(cluster, new MovingMoments(cluster));
+  cluster.pass(1000);
+  const spans = cluster.shards.map(({ primary }) => primary?.member?.ownership.spans);
+  expect(spans).toEqual([
+    [[100, 8191]],
+    [
+      [0, 99],
+      [8192, 16383],
+    ],
+  ]);
+});
+
+test.each([
+  [3, 'a FLUSHALL waits for slots that come, and is run when they have'],
+  [5, 'a key whose time ends while its slot moves does not come back where the clock is late'],
+  [14, 'slots that go to and fro'],
+  [186, 'a member that has just started sends nobody back who was sent to it'],
+  [302, 'what is lost of the keys is sent again, also while clients write more'],
+  [2046, 'a key that has moved away is in no later snapshot, though it comes due meanwhile'],
+])('through faults at any moment, seed %i: %s', (seed) => {
+  expect(moveThroughFaults(seed)).toEqual([]);
+});

@@ -1,0 +1,82 @@
+/**
+ * Moments of a move of slots: something is done just when two shards say a certain thing to each other. The end of a
+ * move takes a few milliseconds, which single faults seldom hit.
+ */
+import { decodeFrame, type MoveFrame } from '#node/migration/frames.ts';
+import { PEER_FRAME_MOVE } from '#node/shard/ports.ts';
+import type { SimCluster } from '../parts/cluster.ts';
+import type { SimMember } from '../parts/member.ts';
+import type { SimShard } from '../parts/shard.ts';
+
+/** When the target has taken something, and all that is said when a move ends. */
+export const MOMENTS = ['taken', 'prepare', 'prepared', 'verdict', 'ended'] as const;
+
+const PATIENCE_MS = 1500;
+
+/** A member, and its shard. */
+export interface Place {
+  readonly shard: SimShard;
+  readonly place: SimMember;
+}
+
+type Deed = (from: Place, to: Place) => void;
+
+interface Armed {
+  readonly moment: MoveFrame['type'];
+  readonly untilMs: number;
+  readonly deed: Deed;
+}
+
+export class MovingMoments {
+  /** Told of all that is said. */
+  onFrame: (frame: MoveFrame) => void = () => {};
+  readonly #cluster: SimCluster;
+  #armed: Armed[] = [];
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+    cluster.network.onSent = (from, to, type, bytes) => {
+      const frame = type === PEER_FRAME_MOVE ? decodeFrame(bytes) : null;
+      if (frame === null) return;
+      this.onFrame(frame);
+      this.#came(frame.type, from, to);
+    };
+  }
+
+  /** Does `deed` when this is said for the next time, if it is soon. */
+  arm(moment: MoveFrame['type'], deed: Deed): void {
+    this.#armed.push({ moment, untilMs: this.#cluster.world.nowMs + PATIENCE_MS, deed });
+  }
+
+  /** Whenever this is said it is lost, until {@link disarm}. */
+  lose(moment: MoveFrame['type']): void {
+    this.#cluster.network.loses = (type, bytes) =>
+      type === PEER_FRAME_MOVE && decodeFrame(bytes)?.type === moment;
+  }
+
+  disarm(): void {
+    this.#cluster.network.loses = null;
+    this.#armed = [];
+  }
+
+  #came(moment: MoveFrame['type'], from: string, to: string): void {
+    const { world } = this.#cluster;
+    const at = this.#armed.findIndex(
+      (armed) => armed.moment === moment && armed.untilMs >= world.nowMs,
+    );
+    if (at < 0) return;
+    const [{ deed }] = this.#armed.splice(at, 1);
+    const [sender, receiver] = [this.#find(from), this.#find(to)];
+    if (sender === null || receiver === null) return;
+    // not now: the member is in the middle of something
+    world.after(0, () => deed(sender, receiver));
+  }
+
+  #find(id: string): Place | null {
+    for (const shard of this.#cluster.shards) {
+      const place = shard.members.find((member) => member.id === id);
+      if (place !== undefined) return { shard, place };
+    }
+    return null;
+  }
+}

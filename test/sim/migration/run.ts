@@ -1,0 +1,403 @@
+/**
+ * One seed of slots that move between two or three shards while members crash, stand still and hand over, links are
+ * cut, and clients go on. In the end all is mended: then each slot has one owner, and every key what it must have.
+ */
+import { utf8 } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
+import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { SimCluster } from '../parts/cluster.ts';
+import {
+  bookkeeper,
+  counter,
+  Crew,
+  hoarder,
+  rivals,
+  timekeeper,
+  workshop,
+} from '../clients/migration-clients.ts';
+import { flusher } from '../clients/flusher.ts';
+import type { Kind, SimMember } from '../parts/member.ts';
+import { MOMENTS, MovingMoments } from './moments.ts';
+import {
+  answerLate,
+  decideSlowly,
+  giveTwice,
+  offerAgain,
+  shrinkAndGrow,
+  tellTheWrongOne,
+} from './scenarios.ts';
+import { NO_OBSERVER } from '../observer.ts';
+import { Owners } from './owners.ts';
+import type { RunResult } from '../run.ts';
+import type { ShardOptions, SimShard } from '../parts/shard.ts';
+
+const STEPS = 14;
+/** How often it is looked at what must be true at any time. */
+const LOOK_MS = 2;
+
+const KINDS: readonly (readonly Kind[])[] = [
+  ['data', 'data', 'log'],
+  ['data', 'data', 'log'],
+  ['data', 'data', 'data'],
+  ['data', 'log', 'log'],
+];
+
+const KINDS_OF_FAULTS = [
+  'kill',
+  'power',
+  'pause',
+  'isolate',
+  'estrange',
+  'part',
+  'hand-over',
+] as const;
+
+interface Profile {
+  readonly shards: number;
+  readonly options: ShardOptions;
+  readonly flushes: boolean;
+  readonly wallErrorMs: number;
+  /** Nothing fails. */
+  readonly isCalm: boolean;
+  /** There is so much that it takes a while to copy. */
+  readonly isLarge: boolean;
+  /** Most of what goes wrong does so when a move is about to end. */
+  readonly isAimed: boolean;
+  /** It begins with an order that crosses an earlier one. */
+  readonly isCrossed: boolean;
+}
+
+function one<T>(random: Prng, of: readonly T[]): T {
+  return of[random.below(of.length)];
+}
+
+function drawProfile(seed: number): Profile {
+  const random = new Prng(seed ^ 0x5eed);
+  const wallErrorMs = one(random, [0, 100]);
+  const isLarge = random.chance(0.4);
+  const snapshotLogBytes = one(random, isLarge ? [1 << 30, 4 << 20] : [1 << 30, 10_000, 40_000]);
+  return {
+    shards: one(random, [2, 2, 3]),
+    options: {
+      seed,
+      kinds: one(random, KINDS),
+      limits: { snapshotLogBytes },
+      durability: random.chance(0.1) ? 'async' : 'sync',
+      wallErrorMs,
+    },
+    flushes: random.chance(0.25),
+    wallErrorMs,
+    isCalm: random.chance(0.1),
+    isLarge,
+    // by the seed alone: all others do what they did before there were such
+    isAimed: seed % 3 === 1,
+    isCrossed: seed % 12 === 9,
+  };
+}
+
+class MovingRun {
+  readonly cluster: SimCluster;
+  readonly crew: Crew;
+  readonly owners: Owners;
+  readonly moments: MovingMoments;
+  readonly faults: Record<string, number> = {};
+  readonly #profile: Profile;
+  /** Those that have keys. */
+  readonly #slots: number[] = [];
+  /** Those that clients write to all the time. */
+  #counted: readonly number[] = [];
+  /** Those with lists, which show what is applied twice. */
+  #listed: readonly number[] = [];
+  /** Those whose keys expire, or are watched. */
+  #delicate: readonly number[] = [];
+  /** The last range that was ordered to move, and where it was. */
+  #last: {
+    readonly from: SimShard;
+    readonly to: SimShard;
+    readonly slots: [number, number];
+  } | null = null;
+
+  constructor(seed: number, print: ((line: string) => void) | null) {
+    const profile = drawProfile(seed);
+    this.#profile = profile;
+    const { shards } = profile;
+    const bounds = Array.from({ length: shards + 1 }, (_, i) =>
+      Math.floor((SLOT_COUNT * i) / shards),
+    );
+    const slots = bounds.slice(1).map((end, i) => [[bounds[i], end - 1]] as const);
+    this.cluster = new SimCluster(slots, profile.options);
+    this.crew = new Crew(this.cluster);
+    this.owners = new Owners(this.cluster);
+    this.moments = new MovingMoments(this.cluster);
+    this.moments.onFrame = (frame) => {
+      // else it goes well in the end, as the move is tried again
+      if (frame.type === 'refused' && frame.reason.includes('not those that were sent')) {
+        this.owners.faults.push(`move ${frame.number} of ${frame.from}: ${frame.reason}`);
+      }
+    };
+    if (print === null) return;
+    for (const shard of this.cluster.shards) {
+      shard.observer = {
+        ...NO_OBSERVER,
+        note: ({ name }, event) =>
+          print(`${this.cluster.world.nowMs.toFixed(2)} ${shard.name}/${name} ${event}`),
+      };
+    }
+  }
+
+  /** Until something is wrong, or to the end. */
+  run(): string[] {
+    const { cluster, owners, crew } = this;
+    const { random } = cluster.world;
+    cluster.ready();
+    const { isCalm } = this.#profile;
+    crew.isCalm = isCalm;
+    cluster.network.lossChance = random.chance(0.3) && !isCalm ? 0.05 : 0;
+    cluster.network.duplicateChance = random.chance(0.3) ? 0.1 : 0;
+    cluster.lateChance = random.chance(0.3) ? 0.2 : 0;
+    this.#employ();
+    this.#look();
+    if (this.#profile.isAimed) this.#aim();
+    if (this.#profile.isCrossed) this.#cross();
+    for (let step = 0; step < STEPS; step++) {
+      this.#order();
+      cluster.pass(random.below(200));
+      if (random.chance(0.5) && !isCalm) this.#disturb();
+      if (owners.faults.length + crew.faults.length > 0) return [...owners.faults, ...crew.faults];
+    }
+    this.#mend();
+    const settled = cluster.world.runWhile(() => isSettled(cluster), 30_000);
+    if (!settled) return [`not settled: ${describeState(cluster)}`];
+    crew.end();
+    cluster.pass(500);
+    const problems = [...owners.faults, ...owners.settled()];
+    if (crew.redirects > 16) problems.push(`a command was redirected ${crew.redirects} times`);
+    return [...problems, ...cluster.shards.flatMap((shard) => shard.divergence())];
+  }
+
+  #aim(): void {
+    const { cluster, crew, moments } = this;
+    const { isCalm } = this.#profile;
+    const { random } = cluster.world;
+    if (!isCalm && random.chance(0.4)) {
+      if (random.chance(0.7)) tellTheWrongOne(cluster, moments);
+      else answerLate(cluster, moments, this.#counted);
+    } else {
+      crew.isCalm = true;
+      decideSlowly(cluster, moments, this.#delicate);
+      crew.isCalm = isCalm;
+    }
+  }
+
+  #cross(): void {
+    const { cluster, moments } = this;
+    const { random } = cluster.world;
+    cluster.pass(50);
+    const slot = one(random, this.#listed);
+    if (random.chance(0.3)) shrinkAndGrow(cluster, slot);
+    else if (cluster.shards.length > 2 || this.#profile.isCalm) giveTwice(cluster, moments, slot);
+    else offerAgain(cluster, moments, slot);
+  }
+
+  #employ(): void {
+    const { crew } = this;
+    const { flushes, wallErrorMs, isLarge, isAimed } = this.#profile;
+    const join = (count: number, name: string, begin: (key: string) => void): number[] => {
+      const names = Array.from({ length: count }, (_, i) => `${name}${i}`);
+      const slots = names.map((key) => slotOfKey(utf8(key), 0, key.length));
+      this.#slots.push(...slots);
+      for (const key of names) begin(key);
+      return slots;
+    };
+    this.#counted = join(6, 'counter', (key) => counter(crew, key, 10));
+    this.#listed = join(3, 'book', (key) => bookkeeper(crew, key));
+    const timed = join(3, 'time', (key) => timekeeper(crew, key, 2 * wallErrorMs + 150));
+    this.#delicate = timed;
+    if (isLarge) join(2, 'counter', (key) => hoarder(crew, key));
+    if (flushes) {
+      flusher(crew, isAimed ? this.moments : null);
+      return;
+    }
+    this.#delicate = [...timed, ...join(2, 'rivals', (key) => rivals(crew, key))];
+    join(2, 'jobs', (key) => workshop(crew, key));
+  }
+
+  #look(): void {
+    this.owners.look();
+    this.cluster.world.after(LOOK_MS, () => this.#look());
+  }
+
+  /** Some range is to go from a shard to another, or the last one back. */
+  #order(): void {
+    const { shards, world } = this.cluster;
+    let slots = this.#range();
+    const [first, last] = slots;
+    const middle = (first + last) >> 1;
+    let from =
+      shards.find(({ primary }) => primary?.member?.ownership.owns(middle)) ??
+      one(world.random, shards);
+    let to = one(world.random, shards);
+    if (this.#last !== null && world.random.chance(0.4)) {
+      ({ from: to, to: from, slots } = this.#last);
+    }
+    if (from === to) return;
+    this.#last = { from, to, slots };
+    from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [slots] }]);
+  }
+
+  /** Mostly around somebody's keys. */
+  #range(): [number, number] {
+    const { random } = this.cluster.world;
+    const hasKeys = random.chance(0.7);
+    const middle = hasKeys ? one(random, this.#slots) : random.below(SLOT_COUNT);
+    const reach = hasKeys ? 300 : 2000;
+    return [
+      Math.max(0, middle - random.below(reach)),
+      Math.min(SLOT_COUNT - 1, middle + random.below(reach)),
+    ];
+  }
+
+  #disturb(): void {
+    const { shards, world } = this.cluster;
+    const { random } = world;
+    const shard = one(random, shards);
+    const place = random.chance(0.7)
+      ? (shard.primary ?? shard.members[0])
+      : one(random, shard.members);
+    const kind = one(random, KINDS_OF_FAULTS);
+    if (!this.#profile.isAimed || random.chance(0.2)) {
+      this.#strike(kind, shard, place);
+      return;
+    }
+    this.moments.arm(one(random, MOMENTS), (from, to) => {
+      const whom = random.chance(0.5) ? from : to;
+      this.#strike(kind, whom.shard, whom.place);
+    });
+  }
+
+  #strike(kind: (typeof KINDS_OF_FAULTS)[number], shard: SimShard, place: SimMember): void {
+    const { shards, world, network } = this.cluster;
+    const { random } = world;
+    this.faults[kind] = (this.faults[kind] ?? 0) + 1;
+    switch (kind) {
+      case 'kill':
+      case 'power':
+        crash(shard, place, kind === 'power');
+        break;
+      case 'pause':
+        shard.pause(place, random.below(800));
+        break;
+      case 'isolate': {
+        const others = shards.flatMap(({ members }) => members.map(({ id }) => id));
+        network.isolate(place.id, others);
+        world.after(random.below(1000), () => network.heal());
+        break;
+      }
+      case 'estrange': {
+        // the other shards hear it still
+        network.isolate(
+          place.id,
+          shard.members.map(({ id }) => id),
+        );
+        world.after(random.below(1500), () => network.heal());
+        break;
+      }
+      case 'hand-over':
+        shard.ask(place, (member) => {
+          const { term, configIndex } = member.raft;
+          void member.handOver({ term, configIndex, target: '', timeoutMs: 1000 });
+        });
+        break;
+      default: {
+        // two shards do not hear each other
+        const [one_, other] = shards;
+        for (const a of one_.members) {
+          for (const b of other.members) {
+            network.cut(a.id, b.id);
+            if (random.chance(0.5)) network.cut(b.id, a.id);
+          }
+        }
+        world.after(random.below(1500), () => network.heal());
+      }
+    }
+  }
+
+  #mend(): void {
+    const { network, shards } = this.cluster;
+    this.cluster.lateChance = 0;
+    this.moments.disarm();
+    network.lossChance = 0;
+    network.duplicateChance = 0;
+    network.heal();
+    for (const shard of shards) {
+      for (const place of shard.members) {
+        if (place.member === null && !place.lost) shard.start(place);
+      }
+    }
+  }
+}
+
+/** What was wrong; empty when all was right. */
+export function moveThroughFaults(seed: number): string[] {
+  return new MovingRun(seed, null).run();
+}
+
+/** The same for the pool of threads; `print` is told what happens. */
+export function runMovingSeed(
+  seed: number,
+  print: ((line: string) => void) | null = null,
+): RunResult {
+  const run = new MovingRun(seed, print);
+  let failure: string | null = null;
+  try {
+    failure = run.run().join('\n') || null;
+  } catch (error) {
+    failure = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  }
+  const { events, nowMs } = run.cluster.world;
+  const { acknowledged } = run.crew;
+  const nothing = { elections: 0, tainted: 0, replicaReads: 0, told: 0, messages: 0, jobs: 0 };
+  return {
+    seed,
+    failure,
+    traceHash: '',
+    events,
+    acknowledged,
+    operations: acknowledged,
+    ...nothing,
+    changes: 0,
+    simulatedMs: nowMs,
+    checkSteps: 0,
+    faults: { ...run.faults, 'slots change hands': run.owners.changes },
+  };
+}
+
+function crash(shard: SimShard, place: SimMember, power: boolean): void {
+  if (place.member === null) return;
+  shard.crash(place, power);
+  shard.world.after(shard.world.random.below(500), () => {
+    if (place.member === null && !place.lost) shard.start(place);
+  });
+}
+
+/** Nothing is on its way, and nothing is left to be told. */
+function isSettled({ shards }: SimCluster): boolean {
+  return shards.every(({ primary }) => {
+    const moves = primary?.member?.slotMoves;
+    if (moves === undefined) return false;
+    const { moving, slotsToGo } = moves.status();
+    if (moving !== null || slotsToGo > 0) return false;
+    return moves.ledger.leaving.size === 0 && moves.ledger.coming.size === 0;
+  });
+}
+
+function describeState({ shards }: SimCluster): string {
+  return JSON.stringify(
+    shards.map(({ name, primary }) => {
+      const moves = primary?.member?.slotMoves;
+      const { leaving, coming } = moves?.ledger ?? {};
+      const ways = [...(leaving?.values() ?? []), ...(coming?.values() ?? [])];
+      return [name, primary?.name, moves?.status(), ways];
+    }),
+  );
+}

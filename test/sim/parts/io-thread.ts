@@ -1,0 +1,57 @@
+/**
+ * A porter between a client and a member, who has the connection as `src/node/io-threads` makes it. All that the porter
+ * tells comes late and in order, and bytes come in pieces: so the member writes to clients that are gone, and is sent
+ * commands of those that it has closed. Replies reach the client at once, since the rules judge them as they leave.
+ */
+import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
+import { PorterConnection } from '#node/io-threads/connection.ts';
+import type { ClientHandler, Clients } from '#node/shard/ports.ts';
+import type { SimConnection } from '../clients/client.ts';
+import type { World } from './world.ts';
+
+const USUAL_DELAY_MS = 0.05;
+/** Now and then the thread waits for a processor, up to so long. */
+const LONGEST_DELAY_MS = 20;
+
+/** What `clients.open(client)` gives, with a porter in between. `deliver` runs something on the command thread. */
+export function openByPorter(
+  world: World,
+  clients: Clients,
+  client: SimConnection,
+  deliver: (run: () => void) => void,
+): ClientHandler {
+  const { random } = world;
+  const pipe: (() => void)[] = [];
+  const later = (message: () => void): void => {
+    pipe.push(message);
+    const delayMs = random.chance(0.02) ? random.below(LONGEST_DELAY_MS) : USUAL_DELAY_MS;
+    world.after(delayMs, () => deliver(() => pipe.shift()?.()));
+  };
+  const { id, remoteAddress, localAddress, tls, listener } = client;
+  const connection = new PorterConnection({
+    id,
+    remoteAddress,
+    localAddress,
+    tls,
+    listener,
+    fd: -1,
+    stats: { inputBytes: 0, outputBytes: 0 },
+    tell: (kind, bytes, start, end) => {
+      if (client.closedByMember) return;
+      if (kind === BYTES) client.send(bytes, start, end);
+      else if (kind === ASK) later(() => connection.taken());
+      else if (kind === CLOSE || kind === DESTROY) client.destroy();
+    },
+  });
+  connection.begin(clients.open(connection), () => {});
+  return {
+    data: (bytes, start, end) => {
+      if (client.closedByMember) return;
+      const cut = random.chance(0.2) ? start + random.below(end - start) : start;
+      if (cut > start) later(() => connection.received(bytes, start, cut));
+      later(() => connection.received(bytes, cut, end));
+    },
+    drained: () => {},
+    closed: () => later(() => connection.closed()),
+  };
+}
