@@ -1,9 +1,11 @@
 /**
- * Commands that block: one that cannot answer yet hands a {@link BlockedCommand} to its session, which then runs
- * nothing more. The command says what it waits for, and is asked again when that may be there, until it answers.
- * Nothing is polled: without news it is asked at its deadline alone.
+ * The interface between blocking commands and the session. A command that cannot reply yet passes a
+ * {@link BlockedCommand} to its session, which then runs no further commands. The command declares what it waits for
+ * and is retried when that condition may hold, until it replies. There is no polling: without a relevant event, it is
+ * retried only at its deadline.
  *
- * Whenever it is asked it runs as it did at first: on the same arguments, in a unit, with its user's rights of now.
+ * Each retry runs like the first attempt: with the same arguments, in an execution unit, and with the user's current
+ * permissions.
  */
 import { parseLongDouble } from '#node/data/long-double.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
@@ -13,41 +15,45 @@ import { INT64_MAX } from '#node/resp/number.ts';
 import { mayHoldKeys } from './memory-limits.ts';
 import type { CommandContext } from './spec.ts';
 
-/** That effects are on so many disks. */
+/** Waits until effects are stored on a given number of disks. */
 export interface Copies {
-  /** The batch up to which they are wanted (`SessionPort.lastWrite`). */
+  /** The last batch that must be stored (`SessionPort.lastWrite`). */
   readonly write: number;
-  /** 1 if this member must have them on disk, else 0. */
+  /** 1 if this member must have the effects on disk, otherwise 0. */
   readonly locals: number;
-  /** Other data members that must. */
+  /** The number of other data members that must have them on disk. */
   readonly replicas: number;
 }
 
 /**
- * That one of the keys changes, by whatever. Who has waited longest for a key is asked first, in the unit that changed
- * it: so it sees what that left, and its reply leaves with the same batch or a later one.
+ * Waits until one of the keys changes, for any reason. The client that has waited longest for a key is retried first,
+ * in the execution unit that changed the key. It therefore sees that unit's result, and its reply is released with the
+ * same batch or a later one.
  */
 export interface KeyChanges {
-  /** Arguments `from` up to, not including, `end` name the keys. */
+  /** The keys are the arguments from `from` (inclusive) to `end` (exclusive). */
   readonly from: number;
   readonly end: number;
-  /** Only a key that holds this after the change is news. */
+  /** A change triggers a retry only if the key has this type afterward. */
   readonly type: KeyType;
-  /** So is one that was deleted, or holds something else. */
+  /** If true, deleting the key or changing its type also triggers a retry. */
   readonly orLost: boolean;
 }
 
 export interface BlockedCommand {
   readonly awaits: Copies | KeyChanges;
-  /** Writes the reply (or an error) if it can be given now, and returns true; else writes nothing and returns false. */
+  /**
+   * Writes the reply or an error and returns true if the command can complete now. Otherwise writes nothing and returns
+   * false.
+   */
   tryAnswer(context: CommandContext): boolean;
-  /** The time is over: writes the reply for that. */
+  /** Writes the reply for a timeout. */
   giveUp(context: CommandContext): void;
 }
 
 /**
- * Answers now if that can be; else, unless the command runs in EXEC, when it can or `timeoutMs` (0: never) have
- * passed.
+ * Replies now if possible. Otherwise blocks until the command can reply or `timeoutMs` has elapsed (0 means no
+ * timeout). If the session cannot block, as in EXEC, the command times out immediately.
  */
 export function answerOrBlock(
   context: CommandContext,
@@ -60,8 +66,8 @@ export function answerOrBlock(
 }
 
 /**
- * The same for a command that waits for keys within the seconds of argument `timeoutAt`; when they are over the reply
- * is a null array, unless `giveUp` writes another.
+ * Like {@link answerOrBlock}, for a command that waits for keys. Argument `timeoutAt` is the timeout in seconds. On
+ * timeout the reply is a null array, unless `giveUp` writes a different one.
  */
 export function answerWithin(
   context: CommandContext,
@@ -79,8 +85,8 @@ function replyNullArray({ reply }: CommandContext): void {
 }
 
 /**
- * Argument `i` as a timeout in whole milliseconds, 0 for none (Redis: getTimeoutFromObjectOrReply). Answers an
- * error and returns undefined when it is none.
+ * Parses argument `i` as a timeout in whole milliseconds, where 0 means no timeout (Redis:
+ * getTimeoutFromObjectOrReply). Writes an error and returns undefined if it is invalid.
  */
 export function timeoutArgument(
   { reply, node }: CommandContext,
@@ -103,7 +109,7 @@ export function timeoutArgument(
   return undefined;
 }
 
-/** The same for a timeout in seconds, which may have a fraction: of a millisecond begun, all. */
+/** Like {@link timeoutArgument}, for a timeout in fractional seconds. Rounds up to whole milliseconds. */
 function secondsArgument({ args, reply, node }: CommandContext, i: number): number | undefined {
   const seconds = args.float(i) ?? secondsBeyondDoubles(args.latin1(i));
   if (seconds === undefined) {
@@ -121,7 +127,9 @@ function secondsArgument({ args, reply, node }: CommandContext, i: number): numb
   return undefined;
 }
 
-/** Redis reads a long double: what is none for a double alone is more than any timeout, or nearly nothing. */
+/**
+ * Redis parses a long double. A value outside the range of a double is either larger than any timeout or almost zero.
+ */
 function secondsBeyondDoubles(text: string): number | undefined {
   const value = parseLongDouble(text);
   if (value === undefined) return undefined;

@@ -1,6 +1,7 @@
 /**
- * What the server derives from the command table once: a dense id for each command and subcommand (access
- * rights and statistics are arrays by it), its full name, its flags as booleans, and the catalog of `#node/acl`.
+ * Builds an index of the command table at startup. Each command and subcommand gets a dense ID (used to index
+ * permissions and statistics), a full name and its flags as booleans. The index also provides the command catalog for
+ * `#node/acl`.
  */
 import type { AclCommand, CommandCatalog } from '#node/acl/catalog.ts';
 import { ACL_CATEGORIES, type AclCategoryName } from '#node/acl/categories.ts';
@@ -21,7 +22,7 @@ const RUN_IN_MULTI: ReadonlySet<string> = new Set([
   'reset',
 ]);
 
-/** Commands that a connection may send which is subscribed and speaks RESP2. */
+/** Commands allowed on a subscribed RESP2 connection. */
 const IN_SUBSCRIBED_MODE: ReadonlySet<string> = new Set([
   'ping',
   'quit',
@@ -35,8 +36,8 @@ const IN_SUBSCRIBED_MODE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Where clients see one plain Redis, these are the primary's to answer though they are about no key: about all
- * connections, or about what theirs is sent.
+ * In standalone mode, these keyless commands must run on the primary, because they concern all connections or the
+ * pushes sent to this one.
  */
 const ABOUT_ALL_CLIENTS: ReadonlySet<string> = new Set([
   'monitor',
@@ -54,74 +55,76 @@ const ABOUT_ALL_CLIENTS: ReadonlySet<string> = new Set([
 ]);
 const GROUPS_OF_PRIMARY: ReadonlySet<string> = new Set(['pubsub', 'scripting', 'transactions']);
 
-/** No request has more arguments; unlike Infinity it is a small integer. */
+/** An upper bound on the argument count. Unlike Infinity, it is a small integer in V8. */
 const ANY_COUNT = 0x7fff_ffff;
 
-/** Complexities of commands that do no more than they have arguments for. */
+/** Matches the `complexity` of commands whose work is bounded by their number of arguments. */
 const BOUNDED = /^O\(1\)|^O\(N\), N = keys\b/;
 
 export class CommandEntry {
   readonly spec: CommandSpec;
   readonly container: CommandEntry | null;
   readonly id: number;
-  /** As the spec has it: of a subcommand without its container's. */
+  /** The name from the spec. For a subcommand, it excludes the container's name. */
   readonly name: string;
   /** `get`, `client|list`. */
   readonly fullName: string;
-  /** In the order of ACL CAT, implied ones included. */
+  /** The ACL categories, including implied ones, in the order of ACL CAT. */
   readonly categories: readonly AclCategoryName[];
   readonly subcommands: readonly CommandEntry[];
   readonly isWrite: boolean;
   readonly isReadOnly: boolean;
   readonly denyOom: boolean;
-  /** MONITOR shows it. */
+  /** MONITOR shows the command. */
   readonly isMonitored: boolean;
-  /** It has a script or function run, before which MONITOR shows it. */
+  /** The command runs a script or function. MONITOR shows it before the commands that the script calls. */
   readonly callsOthers: boolean;
   /** Runs while the member is loading. */
   readonly whileLoading: boolean;
-  /** Runs while a script takes long. */
+  /** Runs while a long-running script keeps the member busy. */
   readonly whileBusy: boolean;
   /** Scripts may not call it. */
   readonly notInScripts: boolean;
-  /** CLIENT PAUSE WRITE holds it back, as it does what writes. */
+  /** CLIENT PAUSE WRITE delays the command as if it were a write. */
   readonly mayReplicate: boolean;
   /** Runs before authentication. */
   readonly withoutAuth: boolean;
   /** May be sent inside MULTI. */
   readonly inMulti: boolean;
-  /** Runs inside MULTI at once; others are queued. */
+  /** Runs immediately inside MULTI instead of being queued. */
   readonly runsInMulti: boolean;
   readonly isExec: boolean;
-  /** Runs for a connection that is subscribed and speaks RESP2. */
+  /** Allowed on a subscribed RESP2 connection. */
   readonly inSubscribedMode: boolean;
   readonly hasKeys: boolean;
-  /** It looks up the keys that it names; a script's are for what that calls. */
+  /**
+   * The command itself looks up the keys that it names. A script's keys are looked up by the commands that it calls.
+   */
   readonly looksUpKeys: boolean;
   /**
-   * It works on the whole keyspace (FLUSHALL), or runs other commands, each with keys of its own (EXEC, EVAL).
+   * The command works on the whole keyspace (FLUSHALL) or runs other commands that have their own keys (EXEC, EVAL).
    * Any other command can touch only the keys that its key specs name.
    */
   readonly mayTouchAnyKey: boolean;
-  /** It is about channels, not about keys. */
+  /** The command operates on Pub/Sub channels, not keys. */
   readonly isAboutChannels: boolean;
-  /** What it can make needs members that read this level; 0: any do. */
+  /** The format level that all members must support before the command can write. 0 means any level. */
   readonly formatLevel: number;
-  /** Its work may grow with what is stored or asked for: how long it takes is worth a look each time. */
+  /** The work may grow with the stored data or the requested amount, so every call is timed. */
   readonly mayTakeLong: boolean;
   /** Reads or changes the keyspace. */
   readonly touchesKeyspace: boolean;
-  /** Where clients see one plain Redis, any member may answer it; others are the primary's. */
+  /** In standalone mode, any member may run the command. Other commands must run on the primary. */
   readonly runsAnywhere: boolean;
-  /** Its reply waits for the last write of its connection (scope `own-writes`). */
+  /** The reply waits until the connection's last write is committed (scope `own-writes`). */
   readonly waitsForOwnWrites: boolean;
-  /** Its reply waits for the newest index (scope `whole`). */
+  /** The reply waits until the newest batch is committed (scope `whole`). */
   readonly readsWhole: boolean;
-  /** Where its only key stands, when that is always there; 0 when keys have to be looked for. */
+  /** The argument index of the command's only key, if it is fixed. 0 if the keys must be found from the key specs. */
   readonly keyAt: number;
-  /** Where the number of its keys stands, which are the next arguments, when it has no others; 0 for other commands. */
+  /** The argument index of the key count, if all keys directly follow it. Otherwise 0. */
   readonly keyCountAt: number;
-  /** What it does with that key ({@link accessOf}) whatever the arguments; -1 when that has to be looked for. */
+  /** The access ({@link accessOf}) needed for the key at `keyAt`. -1 if it must be computed from the arguments. */
   readonly keyAccess: number;
   readonly run: ((context: CommandContext) => void) | undefined;
   readonly #fewestArguments: number;
@@ -179,19 +182,21 @@ export class CommandEntry {
       this.subcommands.length === 0 ? null : new CommandNames(this.subcommands);
   }
 
-  /** May it have `count` arguments, its name (and its container's) included? */
+  /** Returns true if `count` arguments, including the command and container names, satisfy the arity. */
   allowsCount(count: number): boolean {
     return count >= this.#fewestArguments && count <= this.#mostArguments;
   }
 
-  /** The subcommand that `args` name by their second argument. */
+  /** Finds the subcommand named by the second argument. */
   subcommand(args: Arguments): CommandEntry | undefined {
     if (args.count < 2 || this.#subcommandNames === null) return undefined;
     return this.#subcommandNames.find(args.bytes, args.start(1), args.end(1));
   }
 }
 
-/** The index of the key of a command that always has one in that place and no other; 0 for other commands. */
+/**
+ * Returns the argument index of the key if the command has exactly one key at a fixed position. Otherwise returns 0.
+ */
 function placeOfOnlyKey({ keys, arity }: CommandSpec): number {
   if (keys.length !== 1) return 0;
   const [{ begin, find }] = keys;
@@ -199,7 +204,7 @@ function placeOfOnlyKey({ keys, arity }: CommandSpec): number {
   return begin.index < Math.abs(arity) ? begin.index : 0;
 }
 
-/** The index of the number of keys of a command that has all its keys right behind it; 0 for other commands. */
+/** Returns the argument index of the key count if all keys directly follow it. Otherwise returns 0. */
 function placeOfKeyCount({ keys }: CommandSpec): number {
   if (keys.length !== 1) return 0;
   const [{ begin, find }] = keys;
@@ -220,12 +225,12 @@ function effectiveCategories(spec: CommandSpec): readonly AclCategoryName[] {
   return ACL_CATEGORIES.filter((category) => all.has(category));
 }
 
-/** What `args` do with the keys of `spec`, one of their command's. */
+/** Returns the flags of a key spec for a call with these arguments. */
 export function keyFlags(spec: KeySpec, args: Arguments): readonly KeyFlag[] {
   return spec.flagsFor === undefined ? spec.flags : spec.flagsFor(args);
 }
 
-/** What key flags need of an access pattern: {@link KEY_READ} and {@link KEY_WRITE}. */
+/** Converts key flags to the ACL key permissions that they require: {@link KEY_READ} and {@link KEY_WRITE}. */
 export function accessOf(flags: readonly KeyFlag[]): number {
   let access = 0;
   for (const flag of flags) {
@@ -260,7 +265,7 @@ export class CommandIndex {
     this.catalog = catalogOf(this.commands.map(toAcl));
   }
 
-  /** The command that `args` name by their first argument; of a container see {@link CommandEntry.subcommand}. */
+  /** Finds the command named by the first argument. For a container, continue with {@link CommandEntry.subcommand}. */
   find(args: Arguments): CommandEntry | undefined {
     return this.#names.find(args.bytes, args.start(0), args.end(0));
   }
@@ -271,7 +276,7 @@ export class CommandIndex {
     return entry;
   }
 
-  /** By full name in lower case: `get`, `client|list`. */
+  /** Finds a command by its full lowercase name, such as `get` or `client|list`. */
   byName(name: string): CommandEntry | undefined {
     return this.#byName.get(name);
   }

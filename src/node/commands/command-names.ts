@@ -1,12 +1,12 @@
 /**
- * Things with a command's name, found by the bytes that a client sent, case folded: an open-addressing table
- * over all names of one level.
+ * A case-insensitive, open-addressing hash table that finds a command by the name bytes that a client sent. One table
+ * holds either the top-level commands or the subcommands of one container.
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 
 interface Slot<T> {
-  /** As bytes: to read a character of a string means to find out each time how V8 keeps it. */
+  /** Stored as bytes, because V8 checks a string's internal representation on every character read. */
   readonly name: Uint8Array;
   readonly named: T;
 }
@@ -23,7 +23,7 @@ export class CommandNames<T extends { readonly name: string }> {
     for (const one of named) this.#add(one);
   }
 
-  /** The one whose name is bytes[start, end) in any case. */
+  /** Finds the entry whose name equals bytes[start, end), ignoring case. */
   find(bytes: Uint8Array, start: number, end: number): T | undefined {
     const length = end - start;
     if (length === 0) return undefined;
@@ -50,7 +50,7 @@ export class CommandNames<T extends { readonly name: string }> {
   }
 }
 
-/** Length and three bytes tell most names apart; the case does not count. */
+/** Hashes the length and three bytes, ignoring case. This distinguishes most names. */
 function hashOf(length: number, first: number, middle: number, last: number): number {
   const mixed = (first | 0x20) * 31 + (middle | 0x20) * 173 + (last | 0x20) * 1021 + length * 7;
   return mixed ^ (mixed >>> 7);

@@ -1,4 +1,4 @@
-/** The numbers of bits that commands are given. */
+/** Parses the bit offset argument of bitmap commands. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { parseInt64 } from '#node/resp/number.ts';
@@ -6,8 +6,8 @@ import { parseInt64 } from '#node/resp/number.ts';
 const HASH = 0x23;
 
 /**
- * Argument `i` as the number of a bit; -1, with the error written, when no string has it. With `fieldBits` it may
- * be `#n`, the n-th field of that width.
+ * Parses argument `i` as a bit offset. Writes an error and returns -1 if it is invalid or beyond the maximum string
+ * length. If `fieldBits` is given, the argument may be `#n`, the n-th field of that width.
  */
 export function readBitOffset(context: CommandContext, i: number, fieldBits = 0): number {
   const { args, node } = context;

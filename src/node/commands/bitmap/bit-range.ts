@@ -1,24 +1,24 @@
-/** The part of a string that BITCOUNT and BITPOS look at. */
+/** Parses the range arguments of BITCOUNT and BITPOS and resolves them to bit offsets. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 export interface BitRange {
-  /** The first bit and the last; the first is after the last when the range is empty. */
+  /** The first and last bit, inclusive. The range is empty if `first` is greater than `last`. */
   first: number;
   last: number;
-  /** An end was given: nothing is behind it. */
+  /** True if the command gave an explicit end, so bits past it are not considered. */
   hasEnd: boolean;
 }
 
-/** What was read last. */
+/** The most recently parsed range. */
 const range: BitRange = { first: 0, last: 0, hasEnd: false };
 let start = 0;
 let end = 0;
 let inBits = false;
 
 /**
- * Reads `start [end [BYTE | BIT]]` from argument `from` on, or nothing; false when that is wrong, and the error has
- * been written. Ask {@link bitRangeIn} then.
+ * Parses the optional `start [end [BYTE | BIT]]` beginning at argument `from`. Writes an error and returns false if it
+ * is invalid. Call {@link bitRangeIn} to get the result.
  */
 export function readBitRange({ args, reply }: CommandContext, from: number): boolean {
   start = 0;
@@ -53,12 +53,12 @@ export function readBitRange({ args, reply }: CommandContext, from: number): boo
   return true;
 }
 
-/** Are both ends counted from the end of the string, and the first behind the last? */
+/** Returns true if both indexes are negative and the start is after the end. */
 export function isBitRangeReversed(): boolean {
   return start < 0 && end < 0 && start > end;
 }
 
-/** The range that was read in a string of this many bytes, valid until the next call. */
+/** Resolves the parsed range for a string of `byteLength` bytes. The result is valid until the next call. */
 export function bitRangeIn(byteLength: number): BitRange {
   const length = inBits ? byteLength * 8 : byteLength;
   const first = Math.max(0, start < 0 ? length + start : start);

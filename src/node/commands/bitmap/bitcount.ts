@@ -1,4 +1,4 @@
-/** BITCOUNT: how many bits of a string, or of a part of it, are 1. */
+/** Implements BITCOUNT, which counts the 1 bits in a string or in a range of it. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -22,7 +22,7 @@ function run(context: CommandContext): void {
   }
   const from = value.start + Math.floor(first / 8);
   const to = value.start + Math.floor(last / 8);
-  // whole bytes, without the bits of the outer ones that are not in the range
+  // Count whole bytes, then subtract the bits of the first and last byte that are outside the range.
   const before = value.bytes[from] & ~(0xff >>> (first % 8));
   const after = value.bytes[to] & (0x7f >>> (last % 8));
   const all = countBits(value.view, from, to + 1);
@@ -34,8 +34,8 @@ export const bitcount: CommandSpec = {
   arity: -2,
   group: 'bitmap',
   since: '2.6.0',
-  summary: 'How many bits of a string are 1.',
-  complexity: 'O(N), N = bytes looked at',
+  summary: 'Counts the 1 bits in a string or in a range of it.',
+  complexity: 'O(N), N = bytes scanned',
   flags: ['readonly'],
   categories: ['bitmap', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

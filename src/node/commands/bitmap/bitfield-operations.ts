@@ -1,4 +1,4 @@
-/** What BITFIELD and BITFIELD_RO do: integers of any width, read, set and counted up within a string. */
+/** Shared implementation of BITFIELD and BITFIELD_RO, which read, set and increment integer fields inside a string. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
@@ -15,14 +15,14 @@ const LOWER_U = 0x75;
 
 type Action = 'GET' | 'SET' | 'INCRBY';
 
-/** Steps through the operations among the arguments; one at a time is read into the fields. */
+/** Iterates over the operations in the arguments. The fields hold the current operation. */
 class Operations {
   action: Action = 'GET';
   /** Argument of SET and INCRBY. */
   number: Int64 = 0;
   overflow: Overflow = 'WRAP';
   readonly field = new IntegerField();
-  /** Bytes that a string must have for the field. */
+  /** The string length, in bytes, needed to contain the field. */
   reach = 0;
   #at = 0;
 
@@ -31,7 +31,7 @@ class Operations {
     this.overflow = 'WRAP';
   }
 
-  /** Goes to the next operation; false at the end. 'refused': it is wrong, and the error has been written. */
+  /** Parses the next operation. Returns false at the end, or 'refused' after writing an error. */
   next(context: CommandContext): boolean | 'refused' {
     const { args, reply } = context;
     while (this.#at + 1 < args.count && args.equalsIgnoreCase(this.#at, 'OVERFLOW')) {
@@ -84,7 +84,7 @@ class Operations {
   }
 }
 
-/** The action that stands at argument `i` with all that it needs. */
+/** Returns the action named by argument `i`, or undefined if it is unknown or lacks arguments. */
 function actionAt(args: Arguments, i: number): Action | undefined {
   const left = args.count - i - 1;
   if (left >= 2 && args.equalsIgnoreCase(i, 'GET')) return 'GET';
@@ -99,7 +99,7 @@ const ZERO = new Uint8Array(1);
 export function runBitfield(context: CommandContext, readOnly: boolean): void {
   const { args, keyspace, reply } = context;
   let count = 0;
-  /** Bytes that the string must have for all that is written. */
+  /** The string length, in bytes, needed for all write operations. */
   let reach = 0;
   operations.begin();
   for (;;) {
@@ -128,7 +128,10 @@ export function runBitfield(context: CommandContext, readOnly: boolean): void {
   if (changed) raise(context, 'setbit');
 }
 
-/** The operation that was read last; true when it has changed something, as it has when the string `grew` for it. */
+/**
+ * Runs the current operation. Returns true if it changed the string; a successful write counts as a change if the
+ * string `grew`.
+ */
 function perform({ args, keyspace, reply }: CommandContext, grew: boolean): boolean {
   const { bytes } = args;
   const { field, action, number, overflow } = operations;
@@ -154,8 +157,8 @@ function perform({ args, keyspace, reply }: CommandContext, grew: boolean): bool
 }
 
 /**
- * What SET gives an unsigned field is unsigned: a negative number is beyond its upper end. So it is in Redis with
- * numbers that are 2^63 or more below the upper end of a signed field.
+ * Converts the value of SET as Redis does. For an unsigned field, a negative number is read as unsigned, so it
+ * overflows upward. The same happens for a signed field if the number is 2^63 or more below the field's maximum.
  */
 function toSet(number: Int64, { isSigned, bits }: IntegerField): Int64 {
   if (number >= 0 || (isSigned && (bits === 64 || typeof number === 'number'))) return number;
@@ -164,7 +167,7 @@ function toSet(number: Int64, { isSigned, bits }: IntegerField): Int64 {
   return BigInt.asUintN(64, wide);
 }
 
-/** A sum that need not fit 64 bits. */
+/** Returns the exact sum, which may exceed 64 bits. */
 function sumOf(a: Int64, b: Int64): Int64 {
   if (typeof a === 'number' && typeof b === 'number') {
     const sum = a + b;
@@ -173,7 +176,7 @@ function sumOf(a: Int64, b: Int64): Int64 {
   return BigInt(a) + BigInt(b);
 }
 
-/** Do these arguments of BITFIELD only read? */
+/** Returns true if these BITFIELD arguments contain no write operation. */
 export function onlyReads(args: Arguments): boolean {
   for (let i = 2; i < args.count; ) {
     if (actionAt(args, i) === 'GET') i += 3;

@@ -1,4 +1,4 @@
-/** BITFIELD_RO: reads integers of any width within a string. */
+/** Implements BITFIELD_RO, which reads integer fields inside a string. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { runBitfield } from './bitfield-operations.ts';
 
@@ -11,8 +11,8 @@ export const bitfieldRo: CommandSpec = {
   arity: -2,
   group: 'bitmap',
   since: '6.0.0',
-  summary: 'Reads integers of any width within a string.',
-  complexity: 'O(1) an operation',
+  summary: 'Returns integer fields of up to 64 bits from a string.',
+  complexity: 'O(1) per operation',
   flags: ['readonly', 'fast'],
   categories: ['bitmap', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** BITFIELD: reads and changes integers of any width within a string. */
+/** Implements BITFIELD, which reads and changes integer fields inside a string. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { onlyReads, runBitfield } from './bitfield-operations.ts';
 
@@ -11,8 +11,8 @@ export const bitfield: CommandSpec = {
   arity: -2,
   group: 'bitmap',
   since: '3.2.0',
-  summary: 'Reads, sets and counts up integers of any width within a string.',
-  complexity: 'O(1) an operation',
+  summary: 'Reads, sets and increments integer fields of up to 64 bits in a string.',
+  complexity: 'O(1) per operation',
   flags: ['write', 'denyoom'],
   categories: ['bitmap', 'write'],
   keys: [
@@ -21,7 +21,7 @@ export const bitfield: CommandSpec = {
       flagsFor: (args) => (onlyReads(args) ? ['RO', 'access'] : ['RW', 'access', 'update']),
       begin: { index: 1 },
       find: { last: 0, step: 1, limit: 0 },
-      notes: 'written by SET and INCRBY alone',
+      notes: 'written only by SET and INCRBY',
     },
   ],
   scope: 'keys',

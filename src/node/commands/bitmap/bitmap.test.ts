@@ -4,7 +4,7 @@ import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 
-test('SETBIT logs the byte that changes, and nothing when none does', () => {
+test('SETBIT logs only the changed byte, and nothing if the bit is unchanged', () => {
   const engine = new Engine();
   const { effects } = engine.keyspace;
   engine.call('SET', 'k', 'x'.repeat(100_000));
@@ -19,7 +19,7 @@ test('SETBIT logs the byte that changes, and nothing when none does', () => {
   expect(effects.length).toBe(0);
 });
 
-test('a bit behind the end makes the string longer, with zeros between', () => {
+test('SETBIT past the end extends the string with zeros', () => {
   const engine = new Engine();
   expect(engine.call('SETBIT', 'k', '17', '0')).toBe(':0\r\n');
   expect(engine.call('GET', 'k')).toBe('$3\r\n\0\0\0\r\n');
@@ -34,12 +34,12 @@ test('a bit behind the end makes the string longer, with zeros between', () => {
   }
 });
 
-/** The bits of `bytes`, the highest of the first byte first. */
+/** Returns the bits of `bytes` as text, most significant bit first. */
 function bitsOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-test('BITCOUNT and BITPOS find in every range what one sees bit by bit', () => {
+test('BITCOUNT and BITPOS match a bit-by-bit scan on random ranges', () => {
   const engine = new Engine();
   const random = new Prng(77);
   for (let round = 0; round < 40; round++) {
@@ -66,7 +66,7 @@ test('BITCOUNT and BITPOS find in every range what one sees bit by bit', () => {
   }
 });
 
-test('BITOP takes what is missing of a source for zeros', () => {
+test('BITOP pads shorter sources with zeros', () => {
   const engine = new Engine();
   engine.call('SET', '{t}b', '\x33');
   const results = { AND: '\x03\0\0\0\0', OR: '\x3f\xf0\x3c\x55\xaa', XOR: '\x3c\xf0\x3c\x55\xaa' };
@@ -75,14 +75,14 @@ test('BITOP takes what is missing of a source for zeros', () => {
     expect(engine.call('BITOP', operation, '{t}to', '{t}a', '{t}b')).toBe(':5\r\n');
     expect(engine.call('GET', '{t}to')).toBe(`$5\r\n${result}\r\n`);
   }
-  // the target may be a source
+  // The destination may also be a source.
   expect(engine.call('BITOP', 'NOT', '{t}a', '{t}a')).toBe(':5\r\n');
   expect(engine.call('GET', '{t}a')).toBe('$5\r\n\xf0\x0f\xc3\xaa\x55\r\n');
   expect(engine.call('BITOP', 'AND', '{t}a', '{t}none')).toBe(':0\r\n');
   expect(engine.call('EXISTS', '{t}a')).toBe(':0\r\n');
 });
 
-test('BITFIELD: integers wrap, are cut off or stay as they are when they do not fit', () => {
+test('BITFIELD wraps, saturates or fails on overflow', () => {
   const engine = new Engine();
   const add = (overflow: string, type: string, by: string): string =>
     engine.call('BITFIELD', 'k', 'OVERFLOW', overflow, 'INCRBY', type, '#1', by);

@@ -1,4 +1,4 @@
-/** BITOP: AND, OR, XOR or NOT of whole strings, into a key. */
+/** Implements BITOP, which stores the bitwise AND, OR, XOR or NOT of strings in a key. */
 import { viewOf } from '#base/copy.ts';
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/notify.ts';
@@ -42,7 +42,7 @@ function run(context: CommandContext): void {
   reply.integer(length);
 }
 
-/** Puts the result, of `length` bytes, into the scratch. What is missing of a source is zeros. */
+/** Writes the result (`length` bytes) to the scratch buffer. Shorter sources are padded with zeros. */
 function combineSources(
   { keyspace }: CommandContext,
   args: Arguments,
@@ -70,7 +70,7 @@ export const bitop: CommandSpec = {
   arity: -4,
   group: 'bitmap',
   since: '2.6.0',
-  summary: 'Combines strings bit by bit, and puts the result at a key.',
+  summary: 'Stores the bitwise AND, OR, XOR or NOT of strings in a key.',
   complexity: 'O(N), N = bytes of all sources',
   flags: ['write', 'denyoom'],
   categories: ['bitmap', 'write'],

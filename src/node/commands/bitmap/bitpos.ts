@@ -1,4 +1,4 @@
-/** BITPOS: the first bit of a string, or of a part of it, that is 1 or 0. */
+/** Implements BITPOS, which finds the first 1 or 0 bit in a string or in a range of it. */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
@@ -17,7 +17,7 @@ function run(context: CommandContext): void {
   const found = findString(context, 1);
   if (found === 'refused') return;
   if (found === 'none') {
-    // endless zeros
+    // A missing key is treated as an infinite run of zeros.
     reply.integer(bit === 1 ? -1 : 0);
     return;
   }
@@ -28,11 +28,11 @@ function run(context: CommandContext): void {
     return;
   }
   const at = positionOf(bit, value, first, last);
-  // where no end was given, zeros follow the string
+  // Without an explicit end, the string is treated as padded with zeros.
   reply.integer(at < 0 && bit === 0 && !hasEnd ? last + 1 : at);
 }
 
-/** The first bit from `first` to `last` that is `bit`; -1 for none. */
+/** Returns the offset of the first bit from `first` to `last` that equals `bit`, or -1. */
 function positionOf(bit: number, value: ByteRange, first: number, last: number): number {
   let from = Math.floor(first / 8);
   const skipped = first % 8;
@@ -56,8 +56,8 @@ export const bitpos: CommandSpec = {
   arity: -3,
   group: 'bitmap',
   since: '2.8.7',
-  summary: 'Where the first 1 or the first 0 is among the bits of a string.',
-  complexity: 'O(N), N = bytes looked at',
+  summary: 'Returns the offset of the first 1 or 0 bit in a string.',
+  complexity: 'O(N), N = bytes scanned',
   flags: ['readonly'],
   categories: ['bitmap', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,17 +1,17 @@
 /**
- * Loops over the bits of byte ranges, 32 at a time. Bits are counted from the highest one of the first byte. What is
- * given as a view may begin anywhere: values in the arena are not aligned.
+ * Counts, finds and combines bits in byte ranges, 32 bits at a time. Bit 0 is the most significant bit of the first
+ * byte. A range may start at any offset, because values in the arena are not aligned.
  */
 
-/** Bytes of the words that are counted together. */
+/** The number of bytes counted in one loop iteration. */
 const GROUP_BYTES = 16;
 
-/** How many bits of view[start, end) are 1. */
+/** Counts the 1 bits in view[start, end). */
 export function countBits(view: DataView, start: number, end: number): number {
   let count = 0;
   let at = start;
   for (const last = end - GROUP_BYTES; at <= last; at += GROUP_BYTES) {
-    // sums of four bits never exceed 8 here, those of a byte 32, and the whole 128
+    // The partial sums cannot overflow: at most 8 per nibble, 32 per byte and 128 in total.
     const first = nibbles(view.getInt32(at, true)) + nibbles(view.getInt32(at + 4, true));
     const second = nibbles(view.getInt32(at + 8, true)) + nibbles(view.getInt32(at + 12, true));
     count += (Math.imul(bytewise(first) + bytewise(second), 0x01010101) >>> 24) | 0;
@@ -20,7 +20,7 @@ export function countBits(view: DataView, start: number, end: number): number {
   return count;
 }
 
-/** In each four bits of the result: how many of those in `word` are 1. */
+/** Replaces each nibble of `word` with the number of 1 bits in it. */
 function nibbles(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   return (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
@@ -35,9 +35,9 @@ export function countInByte(byte: number): number {
   return (sums & 0xf) + (sums >>> 4);
 }
 
-/** The number of the first bit of view[start, end) that is `bit`, from `start`; -1 for none. */
+/** Returns the offset, relative to `start`, of the first bit in view[start, end) that equals `bit`, or -1. */
 export function findBit(view: DataView, start: number, end: number, bit: number): number {
-  // what has no such bit
+  // The 32-bit word that does not contain the wanted bit.
   const without = bit === 1 ? 0 : -1;
   let at = start;
   for (const last = end - 4; at <= last; at += 4) {
@@ -53,7 +53,7 @@ export function findBit(view: DataView, start: number, end: number, bit: number)
 
 export type BitOperation = 'AND' | 'OR' | 'XOR' | 'NOT';
 
-/** to[0, count) becomes `operation` of itself and from[start, start + count); with NOT of the latter alone. */
+/** Combines from[start, start + count) into to[0, count) with `operation`. NOT ignores the old content of `to`. */
 export function combineBits(
   operation: BitOperation,
   to: DataView,
@@ -62,7 +62,7 @@ export function combineBits(
   count: number,
 ): void {
   const words = count & ~3;
-  // a loop for each, as the operation is not known inside of one
+  // Each operation has its own loop, which avoids a branch per word.
   if (operation === 'AND') {
     for (let at = 0; at < words; at += 4) {
       to.setInt32(at, to.getInt32(at, true) & from.getInt32(start + at, true), true);

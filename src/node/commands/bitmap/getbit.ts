@@ -1,4 +1,4 @@
-/** GETBIT: one bit of a string. */
+/** Implements GETBIT, which returns one bit of a string. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { readBitOffset } from './bit-offset.ts';
@@ -19,7 +19,7 @@ export const getbit: CommandSpec = {
   arity: 3,
   group: 'bitmap',
   since: '2.2.0',
-  summary: 'One bit of a string; 0 behind its end.',
+  summary: 'Returns one bit of a string, or 0 if the offset is past the end.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['bitmap', 'read'],

@@ -1,13 +1,13 @@
 /**
- * Integers of any width up to 64 bits that stand at any bit of a string, and what becomes of numbers that do not
- * fit. Up to 48 bits it is arithmetic of doubles, which is exact, beyond that of BigInt.
+ * Reads and writes an integer of up to 64 bits at any bit offset in a string, and handles overflow. Fields of up to 48
+ * bits use doubles, which are exact at that size; wider fields use BigInt.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { type Int64, toInt64 } from '#node/resp/number.ts';
 
-/** A field of 64 bits touches nine bytes when it does not begin with one. */
+/** A 64-bit field spans nine bytes if it is not byte-aligned. */
 const MOST_BYTES = 9;
-/** So many bytes are an integer that a double holds, sums included. */
+/** A double represents an integer of this many bytes exactly, including sums. */
 const PLAIN_BYTES = 6;
 const PLAIN_BITS = 48;
 
@@ -16,14 +16,14 @@ export type Overflow = 'WRAP' | 'SAT' | 'FAIL';
 export class IntegerField {
   isSigned = false;
   bits = 0;
-  /** The bytes that it touches: `bytes[0, length)`, which stand from `firstByte` on. */
+  /** `bytes[0, length)` is a copy of the bytes that the field spans, starting at `firstByte` in the string. */
   readonly bytes = new Uint8Array(MOST_BYTES);
   firstByte = 0;
   length = 0;
-  /** Bits behind the field in its last byte. */
+  /** The number of bits after the field in its last byte. */
   #behind = 0;
 
-  /** The field is this one from now on. */
+  /** Selects the field's type and bit offset. */
   set(isSigned: boolean, bits: number, offset: number): void {
     this.isSigned = isSigned;
     this.bits = bits;
@@ -33,7 +33,7 @@ export class IntegerField {
     this.#behind = this.length * 8 - end;
   }
 
-  /** Takes its bytes out of a string; behind the string's end are zeros. */
+  /** Copies the field's bytes from a string. Bytes past the end of the string are zero. */
   load(value: ByteRange | null): void {
     const from = value === null ? 0 : value.start + this.firstByte;
     const end = value === null ? 0 : value.end;
@@ -42,7 +42,7 @@ export class IntegerField {
     }
   }
 
-  /** The number in its bytes. */
+  /** The field's value, decoded from `bytes`. */
   get value(): Int64 {
     if (this.length > PLAIN_BYTES) {
       const raw = this.#whole() >> BigInt(this.#behind);
@@ -54,7 +54,7 @@ export class IntegerField {
     return this.isSigned && raw >= size / 2 ? raw - size : raw;
   }
 
-  /** Puts a number that fits into its bytes; the bits around it stay, as all is reckoned without signs. */
+  /** Encodes a value, which must fit, into `bytes`. Adjacent bits are preserved because the arithmetic is unsigned. */
   set value(value: Int64) {
     if (this.length > PLAIN_BYTES) {
       const { bits } = this;
@@ -88,7 +88,7 @@ export class IntegerField {
     return whole;
   }
 
-  /** What of `value` (of any size) is kept in the field; null when it does not fit and `overflow` is FAIL. */
+  /** Applies the overflow mode to `value` and returns the value to store. Returns null on overflow in FAIL mode. */
   fit(value: Int64, overflow: Overflow): Int64 | null {
     const { isSigned, bits } = this;
     if (typeof value === 'number' && bits <= PLAIN_BITS) {

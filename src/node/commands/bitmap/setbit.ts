@@ -1,4 +1,4 @@
-/** SETBIT: changes one bit of a string, and logs the byte that it is in. */
+/** Implements SETBIT, which changes one bit of a string and logs only the affected byte. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
@@ -39,8 +39,9 @@ export const setbit: CommandSpec = {
   arity: 4,
   group: 'bitmap',
   since: '2.2.0',
-  summary: 'Changes one bit of a string, which grows as needed; answers what the bit was.',
-  complexity: 'O(1), but for what the string grows by',
+  summary:
+    'Sets one bit of a string, extending the string if needed, and returns the previous bit.',
+  complexity: 'O(1), plus the bytes added to the string',
   flags: ['write', 'denyoom'],
   categories: ['bitmap', 'write'],
   keys: [

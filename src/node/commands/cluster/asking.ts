@@ -1,4 +1,4 @@
-/** ASKING: taken and without effect, because slots move whole and ASK is never answered. */
+/** Implements ASKING as a no-op. Slots migrate atomically, so Holdfast never sends an ASK redirect. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -12,7 +12,7 @@ export const asking: CommandSpec = {
   arity: 1,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'Does nothing: no slot is ever half moved.',
+  summary: 'Does nothing, because slots migrate atomically and ASK redirects never occur.',
   complexity: 'O(1)',
   flags: ['fast'],
   categories: ['connection'],

@@ -1,11 +1,11 @@
-/** CLUSTER KEYSLOT, COUNTKEYSINSLOT, GETKEYSINSLOT. */
+/** Implements CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT, which map between keys and hash slots. */
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/** Argument `at` as a slot, or null. */
+/** Parses argument `at` as a slot number. Returns null if it is invalid. */
 function slotAt(args: Arguments, at: number): number | null {
   const slot = args.clampedInteger(at);
   return slot === undefined || slot < 0 || slot >= SLOT_COUNT ? null : slot;
@@ -16,7 +16,7 @@ export const clusterKeySlot: CommandSpec = {
   arity: 3,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'The slot that a key belongs to.',
+  summary: 'Returns the hash slot that a key belongs to.',
   complexity: 'O(N), N = bytes of the key',
   flags: ['stale'],
   categories: [],
@@ -31,7 +31,7 @@ export const clusterCountKeysInSlot: CommandSpec = {
   arity: 3,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'How many keys a slot has on this member.',
+  summary: 'Counts the keys that this member has in a slot.',
   complexity: 'O(1)',
   flags: ['stale'],
   categories: [],
@@ -52,8 +52,8 @@ export const clusterGetKeysInSlot: CommandSpec = {
   arity: 4,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'Some keys of a slot on this member.',
-  complexity: 'O(N), N = keys asked for',
+  summary: 'Returns up to a given number of the keys that this member has in a slot.',
+  complexity: 'O(N), N = keys requested',
   flags: ['stale'],
   categories: [],
   keys: [],

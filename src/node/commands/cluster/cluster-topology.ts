@@ -1,4 +1,7 @@
-/** CLUSTER SLOTS, SHARDS, NODES, REPLICAS: who serves what, for the listener that the client came by. */
+/**
+ * Implements CLUSTER SLOTS, SHARDS, NODES and REPLICAS, which report the members that serve each slot. The addresses
+ * depend on the listener that the client connected to.
+ */
 import type { ClusterMember } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -7,7 +10,7 @@ import { describeMember, findMember } from './shards.ts';
 
 const SHARED = { group: 'cluster', keys: [], scope: 'none' } as const;
 
-/** One node of CLUSTER SLOTS; the name is the preferred endpoint, the address goes beside it. */
+/** Writes one node of CLUSTER SLOTS. The host name is the preferred endpoint; the IP address is in the metadata map. */
 function writeSlotsMember(reply: ReplyWriter, member: ClusterMember): void {
   reply.array(4);
   reply.bulkText(member.host);
@@ -28,7 +31,7 @@ export const clusterSlots: CommandSpec = {
   arity: 2,
   since: '3.0.0',
   deprecated: { since: '7.0.0', replacedBy: '`CLUSTER SHARDS`' },
-  summary: 'Ranges of slots, each with its members.',
+  summary: 'Lists the slot ranges and the members that serve each range.',
   complexity: 'O(N), N = members',
   flags: ['loading', 'stale'],
   categories: [],
@@ -38,7 +41,7 @@ export const clusterSlots: CommandSpec = {
     let count = 0;
     for (const { slots, members } of node.clusterShards(session.listener)) {
       const online = members.filter((member) => member.online || member.role === 'master');
-      if (online.length === 0 || online[0].role !== 'master') continue; // nobody is known to have been primary
+      if (online.length === 0 || online[0].role !== 'master') continue; // The shard has no known primary.
       for (const [first, last] of slots) {
         reply.array(2 + online.length);
         reply.integer(first);
@@ -79,7 +82,7 @@ export const clusterShards: CommandSpec = {
   name: 'shards',
   arity: 2,
   since: '7.0.0',
-  summary: 'Shards, each with its slots and members.',
+  summary: 'Lists the shards with their slots and members.',
   complexity: 'O(N), N = members',
   flags: ['loading', 'stale'],
   categories: [],
@@ -107,7 +110,7 @@ export const clusterNodes: CommandSpec = {
   name: 'nodes',
   arity: 2,
   since: '3.0.0',
-  summary: 'A line about each member.',
+  summary: 'Returns one line of text that describes each member of the cluster.',
   complexity: 'O(N), N = members',
   flags: ['stale'],
   categories: [],
@@ -145,7 +148,7 @@ export const clusterReplicas: readonly CommandSpec[] = ['replicas', 'slaves'].ma
   ...(name === 'replicas'
     ? { since: '5.0.0' }
     : { since: '3.0.0', deprecated: { since: '5.0.0', replacedBy: '`CLUSTER REPLICAS`' } }),
-  summary: "The lines of CLUSTER NODES about one primary's replicas.",
+  summary: 'Returns the CLUSTER NODES lines for the replicas of a primary.',
   complexity: 'O(N), N = replicas',
   flags: ['admin', 'stale'],
   categories: ['admin', 'dangerous'],

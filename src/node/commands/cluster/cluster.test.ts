@@ -4,7 +4,7 @@ import { TestHost } from '#node/session/testing/host.ts';
 const OWN = 'a'.repeat(40);
 const REPLICA = 'c'.repeat(40);
 
-test('CLUSTER NODES: a line each as Redis writes it', () => {
+test('CLUSTER NODES returns one line per member in the Redis format', () => {
   const host = new TestHost();
   host.shards = [
     {
@@ -21,7 +21,7 @@ test('CLUSTER NODES: a line each as Redis writes it', () => {
   );
 });
 
-test('CLUSTER NODES: a member that is down, and one without a name of its own', () => {
+test('CLUSTER NODES marks a failed member and omits a missing host name', () => {
   const host = new TestHost();
   const [{ members }] = host.shards;
   host.shards = [
@@ -45,7 +45,7 @@ test('CLUSTER NODES and SLOTS: an IPv6 address has no brackets, as in Redis', ()
   expect(client.send('cluster', 'slots')).toContain('*4\r\n$7\r\nfd00::7\r\n:6379\r\n');
 });
 
-test('CLUSTER SLOTS: names first, addresses beside them', () => {
+test('CLUSTER SLOTS returns the host name as the endpoint and the IP address as metadata', () => {
   const client = new TestHost().connect();
   const name = 'shop-0001-001-0.shop-nodes.default.svc';
   expect(client.send('cluster', 'slots')).toMatch(
@@ -53,14 +53,14 @@ test('CLUSTER SLOTS: names first, addresses beside them', () => {
   );
 });
 
-test('CLUSTER SLOTS: a shard without a primary is left out', () => {
+test('CLUSTER SLOTS omits a shard without a primary', () => {
   const host = new TestHost();
   const [{ members }] = host.shards;
   host.shards = [{ ...host.shards[0], members: [{ ...members[0], role: 'replica' }] }];
   expect(host.connect().send('cluster', 'slots')).toBe('*0\r\n');
 });
 
-test('CLUSTER SHARDS: maps of slots and nodes', () => {
+test('CLUSTER SHARDS returns maps of slots and nodes', () => {
   const client = new TestHost().connect();
   client.send('hello', 3);
   const reply = client.send('cluster', 'shards');
@@ -72,7 +72,7 @@ test('CLUSTER SHARDS: maps of slots and nodes', () => {
   expect(reply).toContain('$18\r\nreplication-offset\r\n:6\r\n$6\r\nhealth\r\n$6\r\nonline\r\n');
 });
 
-test('CLUSTER INFO, MYID, MYSHARDID, REPLICAS, COUNT-FAILURE-REPORTS', () => {
+test('CLUSTER INFO, MYID, MYSHARDID, REPLICAS and COUNT-FAILURE-REPORTS describe the cluster', () => {
   const client = new TestHost().connect();
   const info = client.send('cluster', 'info');
   for (const line of [
@@ -93,7 +93,7 @@ test('CLUSTER INFO, MYID, MYSHARDID, REPLICAS, COUNT-FAILURE-REPORTS', () => {
   expect(client.send('cluster', 'count-failure-reports', OWN)).toBe(':0\r\n');
 });
 
-test('what changes the cluster is unknown here', () => {
+test('subcommands that change the cluster are unknown', () => {
   const client = new TestHost().connect();
   for (const name of ['meet', 'forget', 'reset', 'failover', 'addslots', 'setslot', 'replicate']) {
     expect(client.send('cluster', name, 'x')).toBe(
@@ -102,7 +102,7 @@ test('what changes the cluster is unknown here', () => {
   }
 });
 
-test('keys of a slot are counted and named', () => {
+test('COUNTKEYSINSLOT counts and GETKEYSINSLOT lists the keys of a slot', () => {
   const client = new TestHost().connect();
   client.send('mset', '{a}1', 'x', '{a}2', 'y');
   const slot = client.send('cluster', 'keyslot', 'a').slice(1, -2);

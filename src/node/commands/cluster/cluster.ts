@@ -1,6 +1,6 @@
 /**
- * CLUSTER: the container. What changes the cluster (MEET, FAILOVER, ADDSLOTS, RESET…) belongs to the operator
- * and the shards' own logs, so those subcommands do not exist here.
+ * Implements the CLUSTER container command and its simple subcommands. Subcommands that change the cluster (MEET,
+ * FAILOVER, ADDSLOTS, RESET and so on) do not exist, because the operator and the shards' logs control the topology.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { helpOf } from '#node/commands/help.ts';
@@ -52,7 +52,7 @@ const clusterInfo: CommandSpec = {
   name: 'info',
   arity: 2,
   since: '3.0.0',
-  summary: 'Whether all slots are served, and how many shards and members there are.',
+  summary: 'Reports whether all slots are served, and the number of shards and members.',
   flags: ['stale'],
   tips: ['nondeterministic_output'],
   run: info,
@@ -63,7 +63,7 @@ const clusterMyId: CommandSpec = {
   name: 'myid',
   arity: 2,
   since: '3.0.0',
-  summary: "This member's id.",
+  summary: 'Returns the node ID of this member.',
   flags: ['stale'],
   run: ({ reply, node }) => reply.bulkText(node.nodeId),
 };
@@ -73,7 +73,7 @@ const clusterMyShardId: CommandSpec = {
   name: 'myshardid',
   arity: 2,
   since: '7.2.0',
-  summary: "This shard's id.",
+  summary: "Returns the ID of this member's shard.",
   flags: ['stale'],
   tips: ['nondeterministic_output'],
   run: ({ reply, session, node }) => {
@@ -87,7 +87,7 @@ const clusterCountFailureReports: CommandSpec = {
   name: 'count-failure-reports',
   arity: 3,
   since: '3.0.0',
-  summary: 'Always 0: members do not report each other.',
+  summary: 'Returns 0, because members do not send failure reports about each other.',
   complexity: 'O(1)',
   flags: ['admin', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -108,11 +108,11 @@ const clusterLinks: CommandSpec = {
   name: 'links',
   arity: 2,
   since: '7.0.0',
-  summary: 'Always empty: there is no cluster bus.',
+  summary: 'Returns an empty list, because Holdfast has no cluster bus.',
   complexity: 'O(1)',
   flags: ['stale'],
   tips: ['nondeterministic_output'],
-  run: ({ reply }) => reply.array(0), // there is no cluster bus
+  run: ({ reply }) => reply.array(0), // Holdfast has no cluster bus.
 };
 
 const help = helpOf({
@@ -122,32 +122,32 @@ const help = helpOf({
   categories: [],
   lines: [
     'COUNTKEYSINSLOT <slot>',
-    '    How many keys this member has in a slot.',
+    '    Count the keys that this member has in a slot.',
     'GETKEYSINSLOT <slot> <count>',
-    '    Up to so many of them.',
+    '    Return up to <count> keys from a slot.',
     'INFO',
-    '    Whether all slots are served, and how many shards and members there are.',
+    '    Report whether all slots are served, and the number of shards and members.',
     'KEYSLOT <key>',
-    '    The slot of a key.',
+    '    Return the slot of a key.',
     'MYID',
-    '    The id of this member.',
+    '    Return the node ID of this member.',
     'MYSHARDID',
-    '    The id of its shard.',
+    "    Return the ID of this member's shard.",
     'NODES',
-    '    A line about each member:',
+    '    Return one line for each member:',
     '    <id> <ip:port@bus-port[,hostname]> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...',
     'REPLICAS <node-id>',
-    '    Those lines about the replicas of one primary.',
+    '    Return the NODES lines for the replicas of a primary.',
     'SLOTS',
-    '    Ranges of slots: first, last, then address, port and id of the primary and of each replica.',
+    '    List slot ranges: first slot, last slot, then address, port and ID of the primary and each replica.',
     'SHARDS',
-    '    Shards, each with its slots and members.',
+    '    List the shards with their slots and members.',
     'LINKS',
-    '    Always empty: there is no cluster bus.',
+    '    Return an empty list, because there is no cluster bus.',
   ],
 });
 
-/** Without cluster mode a subcommand only says so. */
+/** Wraps a subcommand so that it returns an error in standalone mode. */
 function inClusterMode(spec: CommandSpec): CommandSpec {
   const { run } = spec;
   return {
@@ -164,8 +164,8 @@ export const cluster: CommandSpec = {
   name: 'cluster',
   arity: -2,
   since: '3.0.0',
-  summary: 'Shards, members and slots.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that describe shards, members and slots.',
+  complexity: 'varies by subcommand',
   flags: [],
   subcommands: [
     clusterSlots,

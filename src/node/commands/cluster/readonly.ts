@@ -1,4 +1,4 @@
-/** READONLY: a replica may answer reads of this connection. */
+/** Implements READONLY, which allows a replica to serve this connection's reads. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,7 +11,7 @@ export const readonly: CommandSpec = {
   arity: 1,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'Lets this connection read from a replica.',
+  summary: 'Allows this connection to read from a replica.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['connection'],

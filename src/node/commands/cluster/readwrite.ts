@@ -1,4 +1,4 @@
-/** READWRITE: undoes READONLY. */
+/** Implements READWRITE, which undoes READONLY. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,7 +11,7 @@ export const readwrite: CommandSpec = {
   arity: 1,
   group: 'cluster',
   since: '3.0.0',
-  summary: 'Ends READONLY: a replica sends reads on to its primary again.',
+  summary: 'Cancels READONLY, so that a replica redirects reads to its primary again.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['connection'],

@@ -1,4 +1,4 @@
-/** Finding members and shards in what the node tells of the cluster. */
+/** Helpers for the CLUSTER subcommands that find, count and format shards and members. */
 import type { ClusterMember, ClusterShard, NodePort } from '#node/commands/node-port.ts';
 
 export interface Found {
@@ -6,7 +6,7 @@ export interface Found {
   readonly member: ClusterMember;
 }
 
-/** The member with this 40-digit id. */
+/** Finds the member with this 40-digit node ID. */
 export function findMember(shards: readonly ClusterShard[], nodeId: string): Found | null {
   for (const shard of shards) {
     for (const member of shard.members) if (member.nodeId === nodeId) return { shard, member };
@@ -14,26 +14,26 @@ export function findMember(shards: readonly ClusterShard[], nodeId: string): Fou
   return null;
 }
 
-/** The primary of a shard, or who stands in for it. */
+/** Returns the shard's primary or, if it has none, its advertised primary. */
 export function primaryOf(shard: ClusterShard): ClusterMember | null {
   return shard.members.find((member) => member.role === 'master') ?? null;
 }
 
-/** Slots in the ranges of `shard`. */
+/** Counts the slots that `shard` owns. */
 export function slotCount(shard: ClusterShard): number {
   let count = 0;
   for (const [first, last] of shard.slots) count += last - first + 1;
   return count;
 }
 
-/** Number of replicas and primaries known, as CLUSTER INFO counts nodes. */
+/** Counts the known primaries and replicas, which CLUSTER INFO reports as nodes. */
 export function memberCount(shards: readonly ClusterShard[]): number {
   let count = 0;
   for (const shard of shards) count += shard.members.length;
   return count;
 }
 
-/** A line of CLUSTER NODES (redis.io/commands/cluster-nodes), without its newline. */
+/** Formats one line of CLUSTER NODES (redis.io/commands/cluster-nodes), without the newline. */
 export function describeMember({ shard, member }: Found, node: NodePort): string {
   const isPrimary = member.role === 'master';
   const name = member.host === member.ip ? '' : `,${member.host}`;

@@ -1,4 +1,4 @@
-/** AUTH: becomes a user for the rest of the connection. */
+/** Implements AUTH, which authenticates the connection as a user. */
 import { DEFAULT_USER } from '#node/acl/users.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';

@@ -1,11 +1,11 @@
-/** CLIENT KILL: closes connections of this member. */
+/** Implements CLIENT KILL, which closes client connections on this member. */
 import type { ClientFilter, NodePort } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
-/** Reads `option value` pairs; the text of an error when they are wrong. */
+/** Parses `option value` pairs into a filter. Returns an error message if they are invalid. */
 function filterOf(args: Arguments, selfId: number, node: NodePort): ClientFilter | string {
   let filter: ClientFilter = {};
   let skipSelf = true;
@@ -41,7 +41,7 @@ function filterOf(args: Arguments, selfId: number, node: NodePort): ClientFilter
 
 function run({ args, reply, session, node }: CommandContext): void {
   if (args.count === 3) {
-    // the old form: one address, and killing oneself is fine
+    // The old syntax takes one address and may close the caller's own connection.
     if (node.killClients({ address: args.text(2) }) === 0) reply.error(ERRORS.noSuchClient);
     else reply.ok();
     return;
@@ -56,7 +56,7 @@ export const clientKill: CommandSpec = {
   arity: -3,
   group: 'connection',
   since: '2.4.0',
-  summary: 'Closes connections that fit a filter.',
+  summary: 'Closes the connections that match a filter.',
   complexity: 'O(N), N = connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],

@@ -1,11 +1,11 @@
-/** CLIENT LIST: a line for each connection of this member. */
+/** Implements CLIENT LIST, which returns one line for each connection on this member. */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
-/** What is asked for, or the text of an error. */
+/** Parses the arguments into a filter. Returns an error message if they are invalid. */
 function filterOf(args: Arguments): ClientFilter | string {
   if (args.count === 2) return {};
   if (args.count === 4 && args.equalsIgnoreCase(2, 'TYPE')) {
@@ -40,7 +40,7 @@ export const clientList: CommandSpec = {
   arity: -2,
   group: 'connection',
   since: '2.4.0',
-  summary: 'A line about each connection of this member.',
+  summary: 'Returns one line of text for each connection on this member.',
   complexity: 'O(N), N = connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],

@@ -1,9 +1,9 @@
-/** Names that clients may give to themselves. */
+/** Validates the names that clients set for their connections. */
 
-/** Longest name, library name or version taken, in bytes: CLIENT LIST shows them. */
+/** The maximum length, in bytes, of a client name, library name or library version. CLIENT LIST shows all three. */
 const NAME_BYTES_MAX = 512;
 
-/** Printable ASCII without space (Redis: validateClientAttr); one character a byte. */
+/** Accepts printable ASCII without spaces (Redis: validateClientAttr). `name` has one character per byte. */
 export function isClientName(name: string): boolean {
   return name.length <= NAME_BYTES_MAX && /^[!-~]*$/.test(name);
 }

@@ -1,4 +1,4 @@
-/** CLIENT PAUSE and UNPAUSE: commands on keys wait. What touches no key is answered all the same. */
+/** Implements CLIENT PAUSE and CLIENT UNPAUSE. A pause delays commands that access keys; other commands still run. */
 import { timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -34,7 +34,7 @@ export const clientPause: CommandSpec = {
   name: 'pause',
   arity: -3,
   since: '3.0.0',
-  summary: 'Lets commands on keys wait for a while.',
+  summary: 'Delays commands that access keys, or only writes, for a given time.',
   arguments: [
     { name: 'timeout', type: 'integer' },
     {
@@ -56,8 +56,8 @@ export const clientUnpause: CommandSpec = {
   name: 'unpause',
   arity: 2,
   since: '6.2.0',
-  summary: 'Ends CLIENT PAUSE.',
-  complexity: 'O(N), N = connections that wait',
+  summary: 'Ends a pause that CLIENT PAUSE started.',
+  complexity: 'O(N), N = paused connections',
   run: ({ node, reply }) => {
     node.unpauseClients();
     reply.ok();

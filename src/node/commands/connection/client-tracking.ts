@@ -1,4 +1,7 @@
-/** CLIENT TRACKING and what belongs to it: client-side caches are told when what they have read changes. */
+/**
+ * Implements CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO, which control invalidation messages for client-side
+ * caches.
+ */
 import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { RememberedReads, TrackingMode, TrackingState } from './tracking-mode.ts';
@@ -7,8 +10,7 @@ const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const CATEGORIES: readonly AclCategory[] = ['connection'];
 const SHARED = { group: 'connection', complexity: 'O(1)', keys: [], scope: 'none' } as const;
 
-/** The options as they stand there. */
-/** Each prefix is compared with all others, and with every key that changes. */
+/** The prefix limit. Each prefix is compared with every other prefix and with every changed key. */
 const MOST_PREFIXES = 4096;
 
 interface Options {
@@ -48,7 +50,7 @@ function runTracking(context: CommandContext): void {
   reply.ok();
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions({ args, node, reply }: CommandContext): Options | null {
   const options: Options = {
     redirect: 0,
@@ -84,7 +86,7 @@ function readOptions({ args, node, reply }: CommandContext): Options | null {
   return options;
 }
 
-/** What does not fit in the options, or with the mode of now; null when all does. */
+/** Returns an error message if the options conflict with each other or with the current mode, otherwise null. */
 function complaint(options: Options, mode: TrackingMode | null): string | null {
   const { broadcast, optIn, optOut, prefixes } = options;
   if (!broadcast && prefixes.length > 0) return ERRORS.trackingPrefixNeedsBroadcast;
@@ -99,7 +101,7 @@ function complaint(options: Options, mode: TrackingMode | null): string | null {
   return broadcast ? overlap(prefixes, mode?.prefixes ?? []) : null;
 }
 
-/** Nobody is told of one key twice: no prefix may begin as another does. */
+/** Returns an error message if one prefix starts with another, which would invalidate a key twice. */
 function overlap(prefixes: readonly string[], former: readonly string[]): string | null {
   for (const [at, prefix] of prefixes.entries()) {
     for (const other of former) {
@@ -116,7 +118,7 @@ function alike(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
-/** Prefixes are added to those of before. */
+/** Builds the new tracking mode. New prefixes are added to the existing ones. */
 function modeOf(options: Options, former: TrackingMode | null): TrackingMode {
   const { broadcast, noLoop, optIn, optOut, prefixes, redirect } = options;
   let reads: RememberedReads = 'all';
@@ -132,8 +134,7 @@ export const clientTracking: CommandSpec = {
   name: 'tracking',
   arity: -3,
   since: '6.0.0',
-  summary:
-    'Whether this connection is told when what it has read changes, so that its client may cache it.',
+  summary: 'Turns invalidation messages for client-side caching on or off for this connection.',
   complexity: 'O(N), N = prefixes',
   flags: FLAGS,
   categories: CATEGORIES,
@@ -166,7 +167,8 @@ export const clientCaching: CommandSpec = {
   name: 'caching',
   arity: 3,
   since: '6.0.0',
-  summary: 'Whether what the next command reads is remembered, with OPTIN or OPTOUT.',
+  summary:
+    'Selects whether the keys that the next command reads are tracked, in OPTIN or OPTOUT mode.',
   flags: FLAGS,
   categories: CATEGORIES,
   arguments: [
@@ -198,7 +200,8 @@ export const clientGetRedirect: CommandSpec = {
   name: 'getredir',
   arity: 2,
   since: '6.0.0',
-  summary: 'The connection that is told in the place of this one; 0 for none, -1 without tracking.',
+  summary:
+    "Returns the ID of the client that receives this connection's invalidations: 0 if not redirected, -1 if tracking is off.",
   flags: FLAGS,
   categories: CATEGORIES,
   run: ({ reply, session }) => reply.integer(session.tracking?.mode.redirect ?? -1),
@@ -221,7 +224,7 @@ export const clientTrackingInfo: CommandSpec = {
   name: 'trackinginfo',
   arity: 2,
   since: '6.2.0',
-  summary: 'How this connection is told of changes.',
+  summary: 'Returns the tracking settings of this connection.',
   flags: FLAGS,
   categories: CATEGORIES,
   run: ({ reply, session }) => {

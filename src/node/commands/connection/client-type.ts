@@ -1,9 +1,9 @@
-/** Types of clients as CLIENT LIST and KILL name them. */
+/** Parses the client type argument of CLIENT LIST and CLIENT KILL. */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 
 export type ClientType = NonNullable<ClientFilter['type']>;
 
-/** The type called `name` in any case (`slave` is an old name of `replica`), or null. */
+/** Parses `name`, ignoring case. `slave` is an alias of `replica`. Returns null for an unknown type. */
 export function clientType(name: string): ClientType | null {
   const lower = name.toLowerCase();
   if (lower === 'slave') return 'replica';

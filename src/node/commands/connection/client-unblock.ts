@@ -1,4 +1,4 @@
-/** CLIENT UNBLOCK: ends the command that a connection of this member waits for. */
+/** Implements CLIENT UNBLOCK, which ends the blocking command of another connection on this member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -20,8 +20,8 @@ export const clientUnblock: CommandSpec = {
   arity: -3,
   group: 'connection',
   since: '5.0.0',
-  summary: 'Ends the command that another connection waits for.',
-  complexity: 'O(log N), N = connections that wait',
+  summary: 'Ends the blocking command of another connection with a timeout or an error.',
+  complexity: 'O(log N), N = blocked connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],
   keys: [],
