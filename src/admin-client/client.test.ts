@@ -67,7 +67,7 @@ function client(port: number, overrides: { deadlineMs?: number; ca?: string } = 
   return made;
 }
 
-test('a request carries the operator identity, its body, and comes back parsed', async () => {
+test("a request sends the operator's identity and its body, and returns the parsed response", async () => {
   const seen: string[] = [];
   const port = await serve((request, response) => {
     const names = (request.socket as TLSSocket).getPeerCertificate().subjectaltname ?? '';
@@ -85,7 +85,7 @@ test('a request carries the operator identity, its body, and comes back parsed',
   ]);
 });
 
-test('connections are kept between requests', async () => {
+test('connections are reused between requests', async () => {
   const ports = new Set<number | undefined>();
   const port = await serve((request, response) => {
     ports.add(request.socket.remotePort);
@@ -114,7 +114,7 @@ test('a server with a certificate of another CA is refused', async () => {
   });
 });
 
-test('pieces of files are carried as they are, both ways', async () => {
+test('file chunks are transferred unchanged in both directions', async () => {
   const piece = Uint8Array.from({ length: 100_000 }, (_, at) => at % 251);
   const seen: string[] = [];
   const got: Buffer[] = [];
@@ -133,7 +133,7 @@ test('pieces of files are carried as they are, both ways', async () => {
   ]);
 });
 
-test("a refused piece is an error with the member's code, not a piece", async () => {
+test("a rejected chunk request fails with the member's error code", async () => {
   const port = await serve((_request, response) => {
     response.statusCode = 404;
     response.end(JSON.stringify({ error: 'SnapshotGone', message: 'it was dropped' }));
@@ -144,7 +144,7 @@ test("a refused piece is an error with the member's code, not a piece", async ()
   });
 });
 
-test('a seed is being checked until the answer says what is in it', async () => {
+test('finishSeed reports progress until the response describes the initial snapshot', async () => {
   const replies = ['{"checkedBytes":7}', '{"digest":"aa","records":3}', '{}'];
   let at = 0;
   const port = await serve((_request, response) => response.end(replies[at++]));
@@ -154,7 +154,7 @@ test('a seed is being checked until the answer says what is in it', async () => 
   await expect(made.finishSeed(9)).rejects.toMatchObject({ code: 'MalformedReply' });
 });
 
-test('the error of the member passes through with its code and its details', async () => {
+test("a member's error is passed on with its code and details", async () => {
   const port = await serve((_request, response) => {
     response.statusCode = 409;
     response.end(JSON.stringify({ error: 'NotPrimary', message: 'ask a1', primary: 'a1' }));
@@ -167,7 +167,7 @@ test('the error of the member passes through with its code and its details', asy
   });
 });
 
-test('an answer that does not come in time is a missed deadline', async () => {
+test('a response that does not arrive in time is DeadlineExceeded', async () => {
   const port = await serve(() => {});
   const error = await client(port, { deadlineMs: 50 })
     .status()
@@ -176,21 +176,21 @@ test('an answer that does not come in time is a missed deadline', async () => {
   expect(isUnreachable(error)).toBe(true);
 });
 
-test('an answer that starts and never ends is a missed deadline', async () => {
+test('a response that starts but never ends is DeadlineExceeded', async () => {
   const port = await serve((_request, response) => response.write('{"member'));
   await expect(client(port, { deadlineMs: 100 }).status()).rejects.toMatchObject({
     code: 'DeadlineExceeded',
   });
 });
 
-test('nobody listening is unreachable', async () => {
+test('a closed port is Unreachable', async () => {
   const port = await serve(() => {});
   await close[0]();
   close = [];
   await expect(client(port).status()).rejects.toMatchObject({ code: 'Unreachable' });
 });
 
-test('an answer that is not what this version knows is malformed', async () => {
+test('a response of an unexpected shape is MalformedReply', async () => {
   const replies = ['<html>', '[]', '{}', '{"memberId":7,"formed":true}'];
   let at = 0;
   const port = await serve((_request, response) => response.end(replies[at++]));

@@ -1,8 +1,8 @@
 /**
- * The client of one member's admin API. Mutual TLS: the server must prove by its SAN URI that it is a
- * member of this very cluster, its host name and address prove nothing. Every request has a deadline
- * from before the connection is made to after the last byte of the answer. Never retries: its
- * callers are level-driven and look again.
+ * Client for the admin API of one member, over mutual TLS. The server's SAN URI must identify it as a member of this
+ * cluster; its host name and address are not checked. Each request has one deadline that covers everything from
+ * connecting to the last byte of the response. The client never retries, because its callers are level-triggered and
+ * reconcile again.
  */
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
@@ -26,7 +26,7 @@ import type {
   SnapshotFile,
 } from './wire.ts';
 
-/** More than any answer of a healthy member; of a snapshot or a seed this is what one request carries. */
+/** The most bytes of a snapshot that one request transfers. No response of a healthy member is larger. */
 export const MAX_PIECE_BYTES = 4 << 20;
 
 type Body =
@@ -42,14 +42,14 @@ export interface NodeClientOptions {
   readonly host: string;
   readonly port: number;
   /**
-   * PEM. `cert` carries the SAN URI `holdfast://<clusterId>/operator`, or `…/courier` for what concerns backups;
-   * `ca` may be a bundle.
+   * PEM. `cert` has the SAN URI `holdfast://<clusterId>/operator`, or `…/courier` for a backup job. `ca` may be a
+   * bundle.
    */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string };
   readonly clusterId: string;
   /** For requests that the member answers from memory; default 3000. */
   readonly deadlineMs?: number;
-  /** For requests that wait for a commit or a hand-over; default 20000. */
+  /** For requests that wait for a commit or a switchover; default 20000. */
   readonly slowDeadlineMs?: number;
 }
 
@@ -70,7 +70,7 @@ export class NodeClient {
     this.#agent = new Agent({
       keepAlive: true,
       maxSockets: 2,
-      // Node does not check the identity again when it resumes a session
+      // Node.js skips the identity check when it resumes a TLS session.
       maxCachedSessions: 0,
       cert: options.tls.cert,
       key: options.tls.key,
@@ -80,45 +80,48 @@ export class NodeClient {
     });
   }
 
-  /** Everything the member says about itself. Answered also before the member is formed. */
+  /** Returns the member's status. A member responds even before its shard is formed. */
   async status(): Promise<MemberStatus> {
     const reply = await this.#call('GET', '/v1/status');
     if (typeof reply['memberId'] !== 'string' || typeof reply['formed'] !== 'boolean') {
-      throw new NodeClientError('MalformedReply', 'a status without memberId or formed');
+      throw new NodeClientError('MalformedReply', 'the status response lacks memberId or formed');
     }
     return reply as unknown as MemberStatus;
   }
 
-  /** Gives the member its shard; repeating the same record is harmless, another one is refused (409). */
+  /**
+   * Sends the member its shard's bootstrap record. Resending the same record is harmless; a different one is rejected
+   * (409).
+   */
   async bootstrap(record: BootstrapRecord): Promise<void> {
     await this.#call('POST', '/v1/bootstrap', record, this.#slowDeadlineMs);
   }
 
-  /** Lets an empty disk join the record's shard, which does not know it yet; may be repeated. */
+  /** Makes a member with an empty disk join the record's shard, which has not added it yet. Safe to repeat. */
   async join(record: BootstrapRecord): Promise<void> {
     await this.#call('POST', '/v1/join', record, this.#slowDeadlineMs);
   }
 
-  /** Resolves with the entry's index when the change is committed; `OutcomeUnknown`: look again. */
+  /** Resolves with the entry's index when the change is committed. After `OutcomeUnknown`, read the status again. */
   async changeMembership(request: MembershipRequest): Promise<{ readonly index: number }> {
     const reply = await this.#call('POST', '/v1/membership', request, this.#slowDeadlineMs);
     return { index: numberIn(reply, 'index') };
   }
 
-  /** The member ends itself; its next start finds an empty disk with another memberId. */
+  /** Makes the member archive its data and exit. It restarts with an empty disk and a new memberId. */
   async setAside(request: SetAsideRequest): Promise<void> {
     await this.#call('POST', '/v1/set-aside', request);
   }
 
   /**
-   * Has a shard that lost its majority for good go on with this member alone; resolves when it leads. What only the
-   * others had is gone, and they are refused from then on.
+   * Forces a shard that has permanently lost its majority to continue with this member alone. Resolves when the member
+   * is the leader. Writes that only the other members stored are lost, and those members are rejected from then on.
    */
   async recover(request: RecoverRequest): Promise<void> {
     await this.#call('POST', '/v1/recover', request, this.#slowDeadlineMs);
   }
 
-  /** Tells the member where the others are. */
+  /** Sends the member the addresses of the other members. */
   async putPeers(members: readonly PeerHint[]): Promise<void> {
     await this.#call('PUT', '/v1/peers', { members });
   }
@@ -129,49 +132,54 @@ export class NodeClient {
     return { revision: numberIn(reply, 'revision'), index: numberIn(reply, 'index') };
   }
 
-  /** Resolves when another member leads. */
+  /** Starts a switchover. Resolves when another member is the leader. */
   async handOver(plan: HandOverRequest): Promise<HandOverResult> {
     const reply = await this.#call('POST', '/v1/hand-over', plan, this.#slowDeadlineMs);
     return { refusedWriteMs: numberIn(reply, 'refusedWriteMs') };
   }
 
   /**
-   * Has a shard give slots to others, one slice after the other. Only the primary does it, as with {@link putSettings},
-   * and it forgets it when it ends: to be told at every look. `OlderMembers`: not all members of the shard know how.
+   * Tells a shard which slots to migrate to other shards, one slice at a time. Only the primary accepts this, as with
+   * {@link putSettings}. The goal is not persisted, so send it in every reconcile. `OlderMembers` means that some
+   * members of the shard do not support slot migration.
    */
   async putMoves(goal: MovesRequest): Promise<void> {
     await this.#call('PUT', '/v1/moves', goal);
   }
 
-  /** Of a primary; null while it looks at its keys, which may take minutes: to be asked again. */
+  /** Returns the slot sizes from a primary. Null while it scans its keys, which may take minutes; poll again. */
   async slotSizes(): Promise<SlotSizes | null> {
     const reply = await this.#call('GET', '/v1/slot-sizes');
     const { bytes, measuredPercentage } = reply;
     if (measuredPercentage !== undefined) return null;
     if (!Array.isArray(bytes) || !bytes.every((size) => typeof size === 'number')) {
-      throw new NodeClientError('MalformedReply', 'slot sizes without bytes');
+      throw new NodeClientError(
+        'MalformedReply',
+        'the slot sizes response has no valid bytes field',
+      );
     }
     return { bytes, memoryBytes: numberIn(reply, 'memoryBytes') };
   }
 
-  /** The shard, which owns nothing, takes no slots any more. `HasSlots`: it owns some, or is about to. */
+  /** Makes a shard without slots stop accepting slots. Fails with `HasSlots` if it owns or is importing any. */
   async retire(): Promise<void> {
     await this.#call('POST', '/v1/retire', {}, this.#slowDeadlineMs);
   }
 
-  /** The digest of the member's keyspace; walks all keys, so for tests and drills only. */
+  /** Returns the digest of the member's keyspace. This scans all keys, so use it only in tests and drills. */
   async digest(): Promise<KeyspaceDigest> {
     const reply = await this.#call('GET', '/v1/digest', undefined, this.#slowDeadlineMs);
     const { digest } = reply;
     if (typeof digest !== 'string') {
-      throw new NodeClientError('MalformedReply', 'a digest without digest');
+      throw new NodeClientError('MalformedReply', 'the digest response has no digest field');
     }
     return { index: numberIn(reply, 'index'), digest };
   }
 
   /**
-   * Has the shard make a snapshot file. One that covers the index has all that was acknowledged before this was asked;
-   * it is there when {@link snapshots} of a member lists it. Only the primary does it, as with {@link putSettings}.
+   * Requests a snapshot from the shard. A snapshot that covers the returned index has every write that was acknowledged
+   * before this request. It is ready when {@link snapshots} lists it on any member. Only the primary accepts this, as
+   * with {@link putSettings}.
    */
   async checkpoint(): Promise<{ readonly index: number }> {
     const reply = await this.#call('POST', '/v1/checkpoint', {});
@@ -182,7 +190,7 @@ export class NodeClient {
   async snapshots(): Promise<readonly SnapshotFile[]> {
     const { files } = await this.#call('GET', '/v1/snapshots');
     if (!Array.isArray(files)) {
-      throw new NodeClientError('MalformedReply', 'snapshots without files');
+      throw new NodeClientError('MalformedReply', 'the snapshots response has no files field');
     }
     return (files as Record<string, unknown>[]).map((file) => ({
       index: numberIn(file, 'index'),
@@ -192,8 +200,8 @@ export class NodeClient {
   }
 
   /**
-   * Bytes of a snapshot file from `offset` on: as many as are asked for, at most {@link MAX_PIECE_BYTES}, fewer only at
-   * its end. `SnapshotGone`: the member has it no more.
+   * Reads up to `maxBytes` of a snapshot file from `offset`, at most {@link MAX_PIECE_BYTES}. Returns fewer bytes only
+   * at the end of the file. Fails with `SnapshotGone` if the member no longer has the file.
    */
   async snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Uint8Array> {
     const path = `/v1/snapshots/${index}?offset=${offset}&bytes=${maxBytes}`;
@@ -203,8 +211,8 @@ export class NodeClient {
   }
 
   /**
-   * Gives an unformed member what its shard is to begin with, piece by piece, each of at most {@link MAX_PIECE_BYTES}.
-   * Offset 0 begins anew; `WrongOffset` says in `details.offset` how much it has.
+   * Uploads a chunk of the initial snapshot, at most {@link MAX_PIECE_BYTES}, to an unformed member. Offset 0 restarts
+   * the upload. A `WrongOffset` error has the number of bytes received in `details.offset`.
    */
   async putSeed(offset: number, bytes: Uint8Array): Promise<void> {
     const body: Body = { type: 'application/octet-stream', bytes };
@@ -213,32 +221,32 @@ export class NodeClient {
   }
 
   /**
-   * Has the member check and keep the seed that it was given, which takes long: to be asked again until the answer
-   * says what is in it.
+   * Asks the member to verify and store the uploaded initial snapshot. This is slow: repeat the call until the response
+   * has a digest.
    */
   async finishSeed(sizeBytes: number): Promise<Seed | SeedCheck> {
     const reply = await this.#call('POST', '/v1/seed', { sizeBytes }, this.#slowDeadlineMs);
     const { digest } = reply;
     if (digest === undefined) return { checkedBytes: numberIn(reply, 'checkedBytes') };
     if (typeof digest !== 'string') {
-      throw new NodeClientError('MalformedReply', 'digest is not a text');
+      throw new NodeClientError('MalformedReply', 'digest is not a string');
     }
     return { digest, records: numberIn(reply, 'records') };
   }
 
-  /** Closes kept connections. */
+  /** Closes the keep-alive connections. */
   close(): void {
     this.#agent.destroy();
   }
 
   #checkIdentity(certificate: PeerCertificate): Error | undefined {
     const names = certificate.subjectaltname ?? '';
-    // Node quotes values that hold a separator; the member's certificate never does
+    // Node.js quotes values that contain a separator. A member's certificate never has such a value.
     const uris = names.includes('"') ? [] : names.split(', ');
     if (uris.includes(`URI:${this.#memberUri}`)) return undefined;
     return new NodeClientError(
       'NotTheMember',
-      `${this.host}:${this.port} shows a certificate for ${names || 'nothing'}, not ${this.#memberUri}`,
+      `${this.host}:${this.port} presented a certificate for ${names || 'nothing'}, not ${this.#memberUri}`,
     );
   }
 
@@ -299,7 +307,7 @@ function payloadOf(body: Body): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(body.json));
 }
 
-/** One request and its whole answer. */
+/** Sends one request and reads the whole response. */
 function exchange(options: RequestOptions, payload: Uint8Array | null): Promise<Exchanged> {
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
@@ -309,7 +317,7 @@ function exchange(options: RequestOptions, payload: Uint8Array | null): Promise<
         chunks.push(chunk);
         length += chunk.length;
         if (length > MAX_PIECE_BYTES) {
-          sent.destroy(new NodeClientError('MalformedReply', 'the answer is too long'));
+          sent.destroy(new NodeClientError('MalformedReply', 'the response is too long'));
         }
       });
       response.on('end', () =>
@@ -349,7 +357,7 @@ function numberIn(reply: Record<string, unknown>, field: string): number {
   throw new NodeClientError('MalformedReply', `${field} is not a number`);
 }
 
-/** OpenSSL's verdicts on a certificate chain, as Node names them (doc/api/tls, "X509 certificate error codes"). */
+/** True for OpenSSL's certificate chain errors, as Node.js names them (doc/api/tls, "X509 certificate error codes"). */
 function isUntrusted(error: unknown): boolean {
   if (!(error instanceof Error) || !('code' in error)) return false;
   const code = String(error.code);

@@ -1,19 +1,19 @@
-/** What can go wrong between the operator and a member. The member's own codes pass through as they are. */
+/** Errors of admin API requests. Error codes that the member returns are passed on unchanged. */
 
 /**
- * Codes of the link itself; any other code is the member's own word (`NotPrimary`, `Stale`, …).
+ * Codes for transport failures. Any other code comes from the member (`NotPrimary`, `Stale`, …).
  *
- * - `Unreachable`: no connection, or it broke. A request that changes something may have been done.
- * - `DeadlineExceeded`: no complete answer in time. As above.
- * - `NotTheMember`: whoever answers does not prove to be a member of the cluster. Nothing was sent.
- * - `MalformedReply`: not the JSON that this version knows.
+ * - `Unreachable`: the connection failed or broke. A mutating request may have taken effect.
+ * - `DeadlineExceeded`: no complete response in time. A mutating request may have taken effect.
+ * - `NotTheMember`: the server did not prove that it is a member of the cluster. Nothing was sent.
+ * - `MalformedReply`: the response is not the JSON that this version expects.
  */
 export type LinkErrorCode = 'Unreachable' | 'DeadlineExceeded' | 'NotTheMember' | 'MalformedReply';
 
 export class NodeClientError extends Error {
   override readonly name = 'NodeClientError';
   readonly code: string;
-  /** HTTP status; 0 when there was no answer. */
+  /** HTTP status; 0 if there was no response. */
   readonly status: number;
   /** The rest of the member's error object (for `NotPrimary`: `primary`, a memberId or empty). */
   readonly details: Readonly<Record<string, unknown>>;
@@ -30,12 +30,12 @@ export class NodeClientError extends Error {
   }
 }
 
-/** True when the member refused for good, and asking again is in vain: `Busy` is a matter of time. */
+/** True if the member rejected the request permanently, so that a retry cannot succeed. `Busy` is temporary. */
 export function isRefusedForGood(error: unknown): error is NodeClientError {
   return error instanceof NodeClientError && error.status === 409 && error.code !== 'Busy';
 }
 
-/** True when `error` means that the member could not be asked at all, so that asking later makes sense. */
+/** True if the member could not be reached, so that a later retry may succeed. */
 export function isUnreachable(error: unknown): boolean {
   return (
     error instanceof NodeClientError &&

@@ -1,15 +1,15 @@
-/** What the keys of each slot take, over all shards: asked of their primaries, which look at them first. */
+/** Collects the memory usage of each slot from the primaries of all shards, which scan their keys to measure it. */
 import type { NodeClient } from './client.ts';
 import { NodeClientError } from './errors.ts';
 
 export interface SlotSurvey {
-  /** For each slot; null: a member is of a version that cannot say. */
+  /** Bytes for each slot; null if a member's version cannot report them. */
   readonly bytes: Float64Array | null;
-  /** How far the sum is off what all keys take, in percent. */
+  /** How much the sum of the slots differs from the reported memory usage of all keys, in percent. */
   readonly errorPercentage: number;
 }
 
-/** null: they are still looking; to be asked again, of the same primaries. */
+/** Returns null while any primary is still scanning. Call again with the same primaries. */
 export async function surveySlots(
   primaries: readonly Pick<NodeClient, 'slotSizes'>[],
 ): Promise<SlotSurvey | null> {

@@ -1,14 +1,14 @@
 /**
- * What goes over a member's admin API (mTLS, port 9443, JSON). The node's half is `#node/admin`; the two
- * share no code, because the operator speaks to node versions N and N−1: fields that are new are
- * optional here, fields that are unknown are ignored.
+ * Request and response types of a member's admin API (mTLS, port 9443, JSON). The server side is `#node/admin`. The two
+ * share no code, because the operator must work with node versions N and N−1: new fields are optional here, and unknown
+ * fields are ignored.
  */
 
-/** First and last slot, both included. */
+/** First and last slot, inclusive. */
 export type SlotRange = readonly [number, number];
 
 export interface DiskStatus {
-  /** True when this disk ever belonged to a shard, whether or not the member knows it now. */
+  /** True if this disk ever belonged to a shard, even if the member has no bootstrap record now. */
   readonly everFormed: boolean;
   readonly healthy: boolean;
   readonly freeBytes: number;
@@ -23,15 +23,18 @@ export interface MemberStatus {
   readonly shard: string;
   readonly kind: 'data' | 'log';
   readonly version: string;
-  /** Has a bootstrap record: belongs to a shard. */
+  /** True if the member has a bootstrap record and so belongs to a shard. */
   readonly formed: boolean;
-  /** The record that its disk keeps. */
+  /** The bootstrap record stored on the member's disk. */
   readonly record?: BootstrapRecord | null;
   /** The member cannot open its data, and neither votes nor serves. A member of an earlier version exits instead. */
   readonly damage?: { readonly code: string; readonly message: string } | null;
   readonly disk: DiskStatus;
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
-  /** It votes, has caught up and has room. Stricter than `/readyz`, which a primary passes with a full disk. */
+  /**
+   * The member votes, has caught up and has free disk space. Stricter than `/readyz`, which a primary passes with a
+   * full disk.
+   */
   readonly ready: boolean;
   readonly term: number;
   /** memberId; empty when unknown. */
@@ -40,32 +43,32 @@ export interface MemberStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
-  /** Of the last entry; members of an earlier version do not say. */
+  /** Term of the last entry. Members of an earlier version omit it. */
   readonly lastTerm?: number;
   readonly configIndex: number;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** What a leader knows of every other member; empty on others. */
+  /** The leader's view of every other member; empty on followers. */
   readonly followers?: readonly FollowerStatus[];
   /** Ranges by their first and last slot: `"0-5460"`. */
   readonly slots: readonly string[];
   /** Revision of the users and parameters that the member has applied; 0 before the first. */
   readonly settingsRevision: number;
-  /** Users of these settings that it leaves out, and why: an older node may not know a newer command. */
+  /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
   readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
   readonly quorum: boolean;
   readonly keys: number;
-  /** Of these, how many are in other databases than 0. */
+  /** The number of these keys that are in databases other than 0. */
   readonly furtherKeys?: number;
   readonly memoryBytes: number;
   readonly maxmemoryBytes: number;
-  /** Where clients are told to find the member; '' when they are not told of it. */
+  /** The host name advertised to clients; '' if the member is not advertised. */
   readonly clientHost?: string;
   /** RFC 3339; '' without TLS. */
   readonly certificates?: { readonly clientNotAfter: string; readonly peerNotAfter: string };
-  /** What an unformed member holds for its shard to begin with. */
+  /** The initial snapshot that an unformed member holds for its shard. */
   readonly seed?: HeldSeed | null;
-  /** Slots that leave this shard or come to it, as its primary knows; members that cannot move any do not say. */
+  /** Slot migrations from or to this shard, as its primary reports them. Versions without slot migration omit it. */
   readonly moves?: MovesStatus | null;
   readonly lastFailover?: {
     readonly cause: string;
@@ -76,42 +79,42 @@ export interface MemberStatus {
 }
 
 export interface MovesStatus {
-  /** Slots that the primary was told to give away, and has not yet. */
+  /** The number of slots that the primary was asked to migrate and still owns. */
   readonly slotsToGo: number;
-  /** The slice that is on its way. */
+  /** The slice that is being migrated. */
   readonly moving: {
     readonly slots: SlotRange;
-    /** A shard. */
+    /** Name of the target shard. */
     readonly to: string;
     readonly keys: number;
     readonly bytes: number;
     readonly state: 'copying' | 'deciding';
   } | null;
-  /** Slots that come from others. */
+  /** The number of slots being imported from other shards. */
   readonly importing: number;
   readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
 }
 
-/** PUT /v1/moves: all that a shard is to give away; in place of what it was told before. */
+/** PUT /v1/moves: all slots that a shard must migrate to other shards. Replaces the previous goal. */
 export interface MovesRequest {
   readonly to: readonly { readonly shard: string; readonly slots: readonly SlotRange[] }[];
 }
 
-/** GET /v1/slot-sizes: what the keys of each slot take. */
+/** GET /v1/slot-sizes: the memory usage of the keys in each slot. */
 export interface SlotSizes {
-  /** For each of the 16384 slots, in their order. */
+  /** Bytes for each of the 16384 slots, in slot order. */
   readonly bytes: readonly number[];
-  /** What all keys take, by another count. */
+  /** Memory usage of all keys, measured independently of `bytes`. */
   readonly memoryBytes: number;
 }
 
 export interface FollowerStatus {
   readonly memberId: string;
-  /** The newest name that this memberId was heard under; '' when unknown. */
+  /** The most recent name seen for this memberId; '' if unknown. */
   readonly name: string;
-  /** In touch, and all that the leader has was sent to it. */
+  /** The follower is reachable, and the leader has sent it the whole log. */
   readonly caughtUp: boolean;
-  /** Its disk was set back: it has not got what it acknowledged, and counts for nothing. */
+  /** The follower's disk was rolled back. It lacks entries that it acknowledged and counts toward no majority. */
   readonly lostLog: boolean;
 }
 
@@ -123,7 +126,7 @@ export interface BootstrapVoter {
   readonly peerPort: number;
 }
 
-/** POST /v1/bootstrap: decides a shard's identity, once. */
+/** POST /v1/bootstrap: defines a shard's identity, once. */
 export interface BootstrapRecord {
   readonly clusterId: string;
   readonly shard: string;
@@ -132,24 +135,24 @@ export interface BootstrapRecord {
   readonly voters: readonly BootstrapVoter[];
   readonly slots: readonly SlotRange[];
   /**
-   * What the shard begins with: a first voter takes this record only when it holds that very content. Absent: nothing.
-   * Members of the first release do not know it.
+   * The shard's initial snapshot. A first voter accepts this record only if it holds a snapshot with this digest. If
+   * absent, the shard starts empty. Members of the first release do not support this field.
    */
   readonly seed?: { readonly digest: string };
 }
 
-/** PUT /v1/peers: where members were last seen; hints only. */
+/** PUT /v1/peers: the last known address of a member. It is only a hint. */
 export interface PeerHint {
   readonly name: string;
   readonly shard: string;
   readonly memberId?: string;
   readonly kind: 'data' | 'log';
   readonly host: string;
-  /** The IP address at which it is now, while names may lead to where it was. */
+  /** The member's current IP address. DNS may still return the previous one. */
   readonly address?: string;
   readonly peerPort: number;
   readonly clientPort: number;
-  /** Where clients find the member; absent: at `host`. */
+  /** The host name advertised to clients; defaults to `host`. */
   readonly clientHost?: string;
 }
 
@@ -160,7 +163,7 @@ export interface UserSetting {
   readonly passwordSha256: readonly string[];
   readonly noPassword: boolean;
   readonly accessString: string;
-  /** The User object that it was made from, for the operator alone; members ignore it. */
+  /** UID of the source User object. Only the operator uses it; members ignore it. */
   readonly uid?: string;
 }
 
@@ -176,11 +179,11 @@ export interface SettingsResult {
   readonly index: number;
 }
 
-/** POST /v1/hand-over; stale when the member has moved on from either number. */
+/** POST /v1/hand-over: requests a switchover. Rejected as stale if the member's `configIndex` or `term` has changed. */
 export interface HandOverRequest {
   readonly configIndex: number;
   readonly term: number;
-  /** memberId; the member chooses when absent. */
+  /** memberId of the new primary. If absent, the member chooses one. */
   readonly target?: string;
 }
 
@@ -188,7 +191,9 @@ export interface HandOverResult {
   readonly refusedWriteMs: number;
 }
 
-/** POST /v1/membership: one entry; stale when the leader has moved on from either number. */
+/**
+ * POST /v1/membership: one membership change. Rejected as stale if the leader's `configIndex` or `term` has changed.
+ */
 export interface MembershipRequest {
   readonly change: 'add-learner' | 'promote' | 'remove';
   readonly memberId: string;
@@ -196,7 +201,7 @@ export interface MembershipRequest {
   readonly term: number;
 }
 
-/** POST /v1/set-aside: the member gives its memberId up and starts again with an empty disk. */
+/** POST /v1/set-aside: the member archives its data, gives up its memberId and restarts with an empty disk. */
 export interface SetAsideRequest {
   readonly memberId: string;
   readonly reason: 'removed' | 'lost-log' | 'damaged';
@@ -204,47 +209,47 @@ export interface SetAsideRequest {
   readonly term: number;
 }
 
-/** POST /v1/recover: a majority of the shard is lost for good, and it is to go on with this member alone. */
+/** POST /v1/recover: forces a shard that has permanently lost its majority to continue with this member alone. */
 export interface RecoverRequest {
   readonly clusterId: string;
   readonly shard: string;
   readonly memberId: string;
-  /** The last entry of its log. */
+  /** Index of the last entry in the member's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Milliseconds since the Unix epoch. Of two orders for different members the later counts. */
+  /** Milliseconds since the Unix epoch. If two requests name different members, the later one wins. */
   readonly orderedMs: number;
-  /** What the shard owns by what the others say: inclusive ranges, ascending and disjoint. */
+  /** The slots that the shard owns according to the other shards: inclusive ranges, ascending and disjoint. */
   readonly slots: readonly (readonly [number, number])[];
 }
 
-/** GET /v1/digest: of the keyspace at a log index; equal indices have equal digests on every member. */
+/** GET /v1/digest: the keyspace digest at a log index. All members have the same digest at the same index. */
 export interface KeyspaceDigest {
   readonly index: number;
   readonly digest: string;
 }
 
-/** GET /v1/snapshots: a file that is whole and durable. */
+/** GET /v1/snapshots: a complete and durable snapshot file. */
 export interface SnapshotFile {
-  /** The last log entry that it covers, and that entry's term. */
+  /** Index of the last log entry that the file covers. `term` is that entry's term. */
   readonly index: number;
   readonly term: number;
   readonly sizeBytes: number;
 }
 
-/** A snapshot file that a shard is to begin with, checked and durable. */
+/** A shard's initial snapshot, verified and durable. */
 export interface Seed {
-  /** Of the content; equal contents have equal digests. */
+  /** Digest of the content. Equal contents have equal digests. */
   readonly digest: string;
   readonly records: number;
 }
 
 export interface HeldSeed extends Seed {
-  /** memberIds that it is for: the first voters of the shard. */
+  /** memberIds of the shard's first voters, as named in the snapshot. */
   readonly voters: readonly string[];
 }
 
-/** POST /v1/seed, while it is being checked. */
+/** Response to POST /v1/seed while the initial snapshot is being verified. */
 export interface SeedCheck {
   readonly checkedBytes: number;
 }

@@ -1,7 +1,9 @@
-/** Whether the content of a backup has room in other shards, before anything is moved. */
+/** Estimates the memory that a backup needs in the shards of a new cluster, before any data is transferred. */
 import { GROUP_SLOTS, type Manifest, type SlotRange } from './manifest.ts';
 
-/** Bytes of memory that keys of these slots will take: by what they took, spread as their bytes are. */
+/**
+ * Estimates the memory for the keys of these slots: their share of the content bytes, times the source's memory usage.
+ */
 export function memoryFor(manifest: Manifest, slots: readonly SlotRange[]): number {
   const { groupBytes, parts } = manifest;
   const contentBytes = groupBytes.reduce((sum, bytes) => sum + bytes, 0);

@@ -1,15 +1,15 @@
-/** Places of backups as people write them: a folder, or `s3://bucket/prefix`. */
+/** Parses a backup location as users write it: a folder path or `s3://bucket/prefix`. */
 import type { StorePlace } from './task.ts';
 
 const BUCKET = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*?))?\/?$/;
 
 export interface BucketOptions {
-  /** A URL; '' for AWS itself. Buckets of others are mostly asked for in the path. */
+  /** A URL; '' for AWS itself. A custom endpoint implies path-style requests, which most other providers expect. */
   readonly endpoint: string;
   readonly region: string;
 }
 
-/** Null when it begins as a bucket and is none. */
+/** Returns null if the text starts with `s3://` but is not a valid bucket URL. */
 export function parsePlace(text: string, { endpoint, region }: BucketOptions): StorePlace | null {
   if (!text.startsWith('s3://')) return { kind: 'folder', path: text };
   const found = BUCKET.exec(text);

@@ -1,25 +1,25 @@
 /**
- * The manifest of a backup: written last, so that what has one is finished. It names every object, and with it a backup
- * can be read without Kubernetes, by any later version.
+ * Defines the manifest of a backup. It is written last, so a backup that has a manifest is complete. It lists every
+ * object, so that any later version can read the backup without Kubernetes.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 
-/** One shard, at one index of its log. */
+/** The content of one shard at one index of its log. */
 export interface Part {
   readonly shard: string;
   /** Inclusive ranges, ascending. */
   readonly slots: readonly SlotRange[];
   readonly object: string;
   readonly sizeBytes: number;
-  /** Of its bytes before the store encrypts them, in hexadecimal. */
+  /** SHA-256 of the object before encryption, in hexadecimal. */
   readonly sha256: string;
   readonly index: number;
   readonly term: number;
-  /** The shard's clock at that index, in milliseconds since the epoch. */
+  /** The shard time at that index, in milliseconds since the epoch. */
   readonly shardTimeMs: number;
   readonly records: number;
   readonly digest: string;
-  /** What it took in a member's memory. */
+  /** Memory usage of the content in the source member. */
   readonly memoryBytes: number;
 }
 
@@ -35,19 +35,21 @@ export interface Manifest {
     readonly clusterId: string;
     readonly engineVersion: string;
     readonly clusterMode: boolean;
-    /** `async`: acknowledged writes of the last moment may be missing. */
+    /** With `async`, the most recent acknowledged writes may be missing. */
     readonly durability: 'sync' | 'async';
   };
   /** RFC 3339, UTC. */
   readonly startedAt: string;
   readonly completedAt: string;
-  /** Id of the key that all parts are encrypted with; '' when they are not. */
+  /** ID of the key that encrypts all parts; '' if they are not encrypted. */
   readonly keyId: string;
-  /** Together they have every slot exactly once. */
+  /** Together, the parts cover every slot exactly once. */
   readonly parts: readonly Part[];
-  /** Bytes of content in each group of {@link GROUP_SLOTS} slots, for who spreads them otherwise. */
+  /**
+   * Bytes of content in each group of {@link GROUP_SLOTS} slots, used to size a restore with a different slot layout.
+   */
   readonly groupBytes: readonly number[];
-  /** Keys in other databases than 0, which only a cluster without cluster mode can hold. */
+  /** The number of keys in databases other than 0. Only a standalone cluster can hold them. */
   readonly furtherKeys: number;
 }
 
@@ -56,7 +58,7 @@ export interface Totals {
   readonly sizeBytes: number;
 }
 
-/** Of all parts of a backup. */
+/** Sums the records and sizes of all parts of a backup. */
 export function totalsOf(parts: readonly Totals[]): Totals {
   let records = 0;
   let sizeBytes = 0;
@@ -74,7 +76,7 @@ export function encodeManifest(manifest: Manifest): string {
   return `${JSON.stringify(manifest, null, 1)}\n`;
 }
 
-/** The manifest, or in words why the text is none that this version can use. */
+/** Returns the manifest, or a message that explains why this version cannot use the text. */
 export function decodeManifest(text: string): Manifest | string {
   let json: unknown;
   try {
@@ -82,24 +84,30 @@ export function decodeManifest(text: string): Manifest | string {
   } catch {
     return 'it is not JSON';
   }
-  if (typeof json !== 'object' || json === null) return 'it is no object';
+  if (typeof json !== 'object' || json === null) return 'it is not a JSON object';
   const { version } = json as { version?: unknown };
   if (typeof version === 'number' && version > 1) {
-    return `it is of version ${version}, which a newer Holdfast reads`;
+    return `it has version ${version}, which requires a newer Holdfast`;
   }
   if (version !== 1) return 'it has no version';
   const manifest = json as Partial<Manifest>;
-  if (!Array.isArray(manifest.parts) || !manifest.parts.every(isPart)) return 'a part is not whole';
+  if (!Array.isArray(manifest.parts) || !manifest.parts.every(isPart))
+    return 'its list of parts is invalid';
   const named = [manifest.backup, manifest.cluster?.name, manifest.cluster?.clusterId];
-  if (!named.every((name) => typeof name === 'string')) return 'it does not say what it is of';
+  if (!named.every((name) => typeof name === 'string'))
+    return 'it lacks the backup name, cluster name or cluster ID';
   const { groupBytes, startedAt = '' } = manifest;
-  if (Number.isNaN(Date.parse(startedAt))) return 'it does not say when it was made';
-  if (groupBytes?.length !== GROUP_COUNT || !groupBytes.every(isCount)) return 'sizes are missing';
+  if (Number.isNaN(Date.parse(startedAt))) return 'it has no valid start time';
+  if (groupBytes?.length !== GROUP_COUNT || !groupBytes.every(isCount))
+    return 'its slot group sizes are missing or invalid';
   const wrong = slotsAmiss(manifest.parts);
   return wrong === '' ? (manifest as Manifest) : wrong;
 }
 
-/** Until when a shard was as it is in its part. The clock of the part is that of the last write. */
+/**
+ * Returns the latest time at which the shard is known to have matched its part. `shardTimeMs` is only the time of the
+ * last write.
+ */
 export function cutAtMs({ startedAt }: Manifest, { shardTimeMs }: Part): number {
   return Math.max(shardTimeMs, Date.parse(startedAt));
 }
@@ -123,7 +131,9 @@ function isSlot(value: unknown): boolean {
   return Number.isInteger(value) && isCount(value) && (value as number) < SLOT_COUNT;
 }
 
-/** '' when the parts have every slot exactly once, else which one they have not. */
+/**
+ * Returns '' if the parts cover every slot exactly once, otherwise a message that names a missing or duplicate slot.
+ */
 export function slotsAmiss(parts: readonly Pick<Part, 'shard' | 'slots'>[]): string {
   const owners = new Uint16Array(SLOT_COUNT);
   for (const { slots } of parts) {

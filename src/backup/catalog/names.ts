@@ -1,6 +1,7 @@
 /**
- * Names of objects. A cluster's id stands in them, since two clusters of one name may share a bucket; and each run of a
- * courier writes parts in a folder of its own ("line"), since two may overlap. Which of them counts, the manifest says.
+ * Builds and recognizes the object names of a backup. Names contain the cluster ID, because two clusters with the same
+ * name may share a bucket. Each run of a backup job writes its parts to its own folder, because two runs may overlap.
+ * The manifest determines which run's parts belong to the backup.
  */
 
 const ENDING = '.json';
@@ -10,12 +11,12 @@ export function manifestName(cluster: string, clusterId: string, backup: string)
   return `${cluster}/${clusterId}/${backup}${ENDING}`;
 }
 
-/** Of a copy of that backup: it stays one of the same cluster. */
+/** Returns the manifest name for a copy of a backup. The copy belongs to the same cluster. */
 export function copyName(manifest: string, backup: string): string {
   return `${clusterFolder(manifest)}${backup}${ENDING}`;
 }
 
-/** Below it lies all that is of the same cluster. */
+/** Returns the folder that contains all backups of the manifest's cluster. */
 export function clusterFolder(manifest: string): string {
   return manifest.slice(0, manifest.lastIndexOf('/') + 1);
 }
@@ -25,7 +26,7 @@ export function isManifestName(name: string): boolean {
   return name.endsWith(ENDING) && name.split('/').length === 3;
 }
 
-/** Below it lie all parts of the backup. */
+/** Returns the folder that contains all parts of the backup. */
 export function folderOf(manifest: string): string {
   return `${manifest.slice(0, -ENDING.length)}/`;
 }
@@ -48,12 +49,12 @@ export function isBackupObjectName(name: string): boolean {
   );
 }
 
-/** The backup as one RDB file. */
+/** Returns the name of the backup's RDB export. */
 export function rdbNameOf(manifest: string): string {
   return `${manifest.slice(0, -ENDING.length)}${RDB_ENDING}`;
 }
 
-/** A restore begins with RDB files when it is told one of them, or a folder, which ends with a slash. */
+/** True if a restore source is an RDB file or a folder of RDB files. A folder name ends with a slash. */
 export function isRdbSource(name: string): boolean {
   return name.endsWith(RDB_ENDING) || name.endsWith('/');
 }

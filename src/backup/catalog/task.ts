@@ -1,6 +1,6 @@
 /**
- * What a courier is told to do, and what it tells: the words between it and who starts it (the operator, local mode,
- * the command line). A task is one JSON object in a file; the answers are lines of JSON on standard output.
+ * Defines the protocol between a backup job and the program that starts it (the operator, local mode or the CLI). The
+ * job reads its task from a JSON file and writes reports as JSON lines to standard output.
  */
 import type { Manifest } from './manifest.ts';
 
@@ -9,30 +9,35 @@ export type StorePlace =
   | {
       readonly kind: 's3';
       readonly bucket: string;
-      /** Before every name, without slashes at its ends; '' for none. */
+      /** Prefix of every object name, without leading or trailing slashes; '' for none. */
       readonly prefix: string;
       /** A URL; '' for AWS itself. */
       readonly endpoint: string;
       readonly region: string;
-      /** `https://host/bucket/…` in place of `https://bucket.host/…`. */
+      /** Use `https://host/bucket/…` instead of `https://bucket.host/…`. */
       readonly pathStyle: boolean;
-      /** Encryption by the store itself: '' for what the bucket says, `AES256`, or `aws:kms` with a key's id or ''. */
+      /** Server-side encryption: '' for the bucket's default, `AES256`, or `aws:kms` with an optional `kmsKeyId`. */
       readonly serverSideEncryption: '' | 'AES256' | 'aws:kms';
       readonly kmsKeyId: string;
-      /** What stands before the names of the variables with its keys; absent: they are for any bucket. */
+      /**
+       * Prefix of the environment variables that hold this bucket's credentials. If absent, the standard variables
+       * apply.
+       */
       readonly variablePrefix?: string;
-      /** A CA by which the store is known, besides those that every program here trusts. */
+      /** An additional CA file for verifying the store's certificate. */
       readonly caFile?: string;
     };
 
-/** Credentials of a bucket are no part of a task: they come as the AWS tools take them, by environment or identity. */
+/**
+ * A task contains no bucket credentials. As with the AWS tools, they come from the environment or a workload identity.
+ */
 export interface Access {
   readonly store: StorePlace;
-  /** A file with keys for what is written and read (client-side encryption); '' for none. */
+  /** Path of the key file for client-side encryption; '' for none. */
   readonly encryptionKeyFile: string;
 }
 
-/** Whom to ask for a shard's content, or whom to give it to. */
+/** The identity and admin address of a member that the job reads from or uploads to. */
 export interface MemberAccess {
   readonly name: string;
   readonly memberId: string;
@@ -53,17 +58,17 @@ export interface ClusterAccess {
   readonly namespace: string;
   readonly clusterId: string;
   readonly shards: readonly ShardAccess[];
-  /** A folder with `tls.crt`, `tls.key` and `ca.crt`, by which members know the courier. */
+  /** A folder with `tls.crt`, `tls.key` and `ca.crt`, which the backup job uses to authenticate to members. */
   readonly tlsDir: string;
 }
 
 export interface BackupTask extends Access {
   readonly task: 'backup';
-  /** Its name: one for each cluster id. */
+  /** Name of the backup, unique for each cluster ID. */
   readonly backup: string;
   readonly source: 'manual' | 'automated' | 'final';
   readonly cluster: ClusterAccess;
-  /** Said by the cluster, for whoever restores it. */
+  /** Recorded in the manifest for a later restore. */
   readonly engineVersion: string;
   readonly clusterMode: boolean;
   readonly durability: 'sync' | 'async';
@@ -72,27 +77,29 @@ export interface BackupTask extends Access {
 export interface RestoreTask extends Access {
   readonly task: 'restore';
   /**
-   * Object name of the manifest. Or of an RDB file, which ends with `.rdb`; or what the names of several begin with,
-   * up to a slash.
+   * Object name of the manifest, the name of an RDB file (ending in `.rdb`), or a folder of RDB files (ending in a
+   * slash).
    */
   readonly manifest: string;
-  /** Unformed: its members are the first voters. */
+  /** The new cluster. Its shards are unformed, and its members are the first voters. */
   readonly cluster: ClusterAccess;
   readonly clusterMode: boolean;
-  /** Room for keys in each data member, in bytes. */
+  /** Memory available for keys in each data member, in bytes. */
   readonly maxmemoryBytes: number;
   readonly expiry: Expiry;
-  /** The time of the restore, in milliseconds since the epoch: one for all attempts, and so for all members. */
+  /**
+   * The time of the restore, in milliseconds since the epoch. It is the same for all attempts, and so for all members.
+   */
   readonly nowMs: number;
 }
 
 /**
- * What becomes of keys and hash fields that expire. `keep`: they do so at their time, which may be past. `shift`: they
- * have as much time left as when the backup was made.
+ * How a restore treats the expiry of keys and hash fields. `keep` preserves the absolute times, which may have passed.
+ * `shift` preserves the time to live that remained when the backup was taken.
  */
 export type Expiry = 'keep' | 'shift';
 
-/** Reads everything back as a restore would. */
+/** Verifies a backup by reading all of it, as a restore would. */
 export interface VerifyTask extends Access {
   readonly task: 'verify';
   readonly manifest: string;
@@ -107,15 +114,15 @@ export interface RemoveTask extends Access {
 export interface ExportTask extends Access {
   readonly task: 'export';
   readonly manifest: string;
-  /** Of the format: 10 is read from Redis 7.0 on, 11 from 7.2 on and by Valkey. */
+  /** RDB format version. Redis 7.0 and later read 10; Redis 7.2 and later and Valkey read 11. */
   readonly version: 10 | 11 | 12;
 }
 
-/** Copies a backup to the place of the task. */
+/** Copies a backup from the location in `from` to the task's own location. */
 export interface CopyTask extends Access {
   readonly task: 'copy';
   readonly from: Access;
-  /** There. */
+  /** Object name of the manifest in the source location. */
   readonly manifest: string;
   /** Name of the copy. */
   readonly backup: string;
@@ -134,7 +141,10 @@ export type Task =
   | ExportTask
   | ListTask;
 
-/** What the first voters of a shard were given: each holds it, and a record that names it forms no shard without it. */
+/**
+ * The initial snapshot that was uploaded to every first voter of a shard. A bootstrap record that names its digest
+ * cannot form the shard without it.
+ */
 export interface SeedResult {
   readonly shard: string;
   readonly digest: string;
@@ -143,16 +153,16 @@ export interface SeedResult {
 
 export type Report =
   /**
-   * Of a backup: with `totalBytes` above 0 all shards are cut. Before that, and after a report with 0, slots are to
-   * stay where they are.
+   * During a backup, `totalBytes` above 0 means that every shard has its checkpoint. Slots must not migrate before that
+   * report, or after a report with 0.
    */
   | { readonly type: 'progress'; readonly doneBytes: number; readonly totalBytes: number }
-  /** Object name of the manifest, and what it says. */
+  /** The manifest and its object name. */
   | { readonly type: 'backup'; readonly object: string; readonly manifest: Manifest }
   | {
       readonly type: 'restored';
       readonly seeds: readonly SeedResult[];
-      /** What Holdfast has no place for, in words. */
+      /** Descriptions of the data that was skipped because Holdfast does not support it. */
       readonly leftOut: readonly string[];
     }
   | { readonly type: 'verified'; readonly records: number; readonly sizeBytes: number }
@@ -161,16 +171,16 @@ export type Report =
       readonly type: 'exported';
       readonly object: string;
       readonly sizeBytes: number;
-      /** As above, of the version that was asked for. */
+      /** Descriptions of the data that the requested RDB version cannot represent. */
       readonly leftOut: readonly string[];
     }
   | {
       readonly type: 'list';
       readonly backups: readonly ListedBackup[];
-      /** Which others are there, and why they cannot be read, in words. */
+      /** One message for each manifest that cannot be read, with its name and the reason. */
       readonly unreadable: readonly string[];
     }
-  /** The last line when it could not be done; the process ends with status 1. */
+  /** The last report of a failed task. The process exits with status 1. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string };
 
 export interface ListedBackup {

@@ -1,4 +1,4 @@
-/** Backups of shards between which slots move meanwhile. */
+/** Tests backups that are taken while slots migrate between shards. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,18 +20,18 @@ import { folderAt, lastReport } from './testing/made-backup.ts';
 
 const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 
-/** The primary of a shard, with a key for each hundredth slot that it owns. */
+/** A fake primary with one key for every hundredth slot that it owns. */
 class Member implements SourceClient {
   slots: readonly SlotRange[];
   moves = STILL;
-  /** Happens before it is asked how it is. */
+  /** Called before each status request. */
   beforeStatus: () => void = () => undefined;
-  /** Does its log say what it owns? Else it has what it was formed with. */
+  /** Whether its snapshots record slot ownership. If not, the slots of its bootstrap record apply. */
   logged = true;
   cuts = 0;
-  /** Happens after a cut, with its number. */
+  /** Called after each checkpoint, with its number. */
   afterCut: (cut: number) => void = () => undefined;
-  /** Happens before a piece is read. */
+  /** Called before a chunk is read. */
   beforePiece: (mostBytes: number) => void = () => undefined;
   readonly #given: readonly SlotRange[];
   readonly #files = new Map<number, Uint8Array>();
@@ -46,7 +46,7 @@ class Member implements SourceClient {
     const slots = this.slots.map((range) => range.join('-'));
     const record = { slots: this.#given };
     const known = { role: 'primary', term: 1, memoryBytes: 1000, moves: this.moves, slots, record };
-    // more than this is not looked at
+    // The backup job reads no other fields.
     return Promise.resolve(known as unknown as MemberStatus);
   }
 
@@ -74,10 +74,10 @@ class Member implements SourceClient {
   }
 
   close(): void {
-    // nothing is open
+    // There is nothing to close.
   }
 
-  /** It has the same files, and knows nothing of moves. */
+  /** A replica with the same files. It reports no slot migrations. */
   get replica(): SourceClient {
     return {
       status: async () => ({ ...(await this.status()), role: 'replica', moves: null }),
@@ -88,7 +88,7 @@ class Member implements SourceClient {
     };
   }
 
-  /** A newer file takes the place of all others. */
+  /** Replaces all snapshot files with a newer one. */
   replaceFiles(): void {
     this.#files.clear();
     this.#files.set(++this.cuts, this.#file(this.cuts));
@@ -106,7 +106,7 @@ class Member implements SourceClient {
   }
 }
 
-/** Two shards, and what moves the slots 5000 to 8191 from the first to the second. */
+/** Returns two shards and a function that migrates slots 5000 to 8191 from the first to the second. */
 function pair() {
   const one = new Member([[0, 8191]]);
   const other = new Member([[8192, 16383]]);
@@ -158,7 +158,7 @@ async function backup(members: readonly Member[]): Promise<Manifest> {
   return report.manifest;
 }
 
-test('slots are those of the files, whatever the members own by then', async () => {
+test("a part has the slots of its snapshot, even if the shard's slots change afterward", async () => {
   for (const logged of [true, false]) {
     const { one, other, move } = pair();
     Object.assign(one, { logged });
@@ -170,14 +170,14 @@ test('slots are those of the files, whatever the members own by then', async () 
   }
 });
 
-test('a slot that moved between two cuts is in the backup once', async () => {
-  // In both snapshots: the first shard is cut anew.
+test('a slot that migrates between two checkpoints is in the backup exactly once', async () => {
+  // The slot is in both snapshots, so the first shard gets a new checkpoint.
   const twice = pair();
   twice.one.afterCut = twice.move;
   const { parts } = await backup([twice.one, twice.other]);
   expect(parts.map(({ slots }) => slots)).toEqual(AFTER);
   expect([twice.one.cuts, twice.other.cuts]).toEqual([2, 1]);
-  // In none: the second one.
+  // The slot is in neither snapshot, so the second shard gets a new checkpoint.
   const missing = pair();
   missing.other.afterCut = missing.move;
   const { parts: others } = await backup([missing.other, missing.one]);
@@ -185,7 +185,7 @@ test('a slot that moved between two cuts is in the backup once', async () => {
   expect([missing.one.cuts, missing.other.cuts]).toEqual([1, 2]);
 });
 
-test('nothing is cut while slots move', async () => {
+test('no checkpoint is requested while slots migrate', async () => {
   const { one, other, move } = pair();
   one.moves = { ...STILL, slotsToGo: 3192 };
   let looks = 0;
@@ -198,11 +198,11 @@ test('nothing is cut while slots move', async () => {
   expect([one.cuts, other.cuts]).toEqual([1, 1]);
 });
 
-test('a file that is gone before it is read, and slots that have moved by then: both are cut anew', async () => {
+test('if a snapshot is deleted before it is read and slots have migrated, both shards get new checkpoints', async () => {
   const { one, other, move } = pair();
   let isGone = false;
   one.beforePiece = (mostBytes) => {
-    // the first piece of the whole file, not the look at its head
+    // Act on the first chunk of the full download, not on the header read.
     if (isGone || mostBytes <= 64 * 1024) return;
     isGone = true;
     move();
@@ -213,7 +213,7 @@ test('a file that is gone before it is read, and slots that have moved by then: 
   expect(other.cuts).toBe(2);
 });
 
-test('snapshots that never fit together are no backup, and it says why', async () => {
+test('the backup fails and names the slot if the snapshots never cover all slots', async () => {
   const sources = [new Member([[0, 8191]]), new Member([[8193, 16383]])].map(
     (member, at) => new ShardSource({ name: `000${at + 1}`, slots: [], members: [] }, [member]),
   );

@@ -1,6 +1,7 @@
 /**
- * Makes a backup: a snapshot of each shard into the store, then the manifest. All shards are cut first, so that they
- * are of nearly the same moment and have each slot once; a few are read at a time.
+ * Takes a backup: uploads a snapshot of each shard to the store, then writes the manifest. All shards are checkpointed
+ * first, so that the snapshots are from nearly the same time and cover each slot once. A few shards are then
+ * transferred concurrently.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { invariant } from '#base/invariant.ts';
@@ -25,11 +26,14 @@ import { Progress, type Say } from './progress.ts';
 import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
 import { findManifest, putManifest, sweep } from './stored-backups.ts';
 
-/** Shards that are read at a time. */
+/** The number of shards that are transferred concurrently. */
 const AT_A_TIME = 3;
-/** A member may be lost with its file, or the store not answer for a while. */
+/** Attempts for each shard. A member may fail during the transfer, or the store may be unreachable for a while. */
 const ATTEMPTS = 5;
-/** A file may be gone before it is read, and the next one be of other slots: so often shards are cut for that. */
+/**
+ * The maximum number of checkpoint rounds. A snapshot may be deleted before it is read, and the next one may have other
+ * slots.
+ */
 const ROUNDS = 3;
 
 interface Carried {
@@ -38,8 +42,8 @@ interface Carried {
 }
 
 /**
- * Says the manifest in the end, also when an earlier run of the same task has written it.
- * @param open gives the clients of a shard's members
+ * Reports the manifest at the end, even if an earlier run of the same task wrote it.
+ * @param open returns the clients for a shard's members.
  */
 export async function backUp(
   task: BackupTask,
@@ -61,14 +65,14 @@ export async function backUp(
     const manifest = manifestOf(task, carried, startedAt, store.keyId);
     await putManifest(store, object, manifest);
     say({ type: 'backup', object, manifest });
-    // what others left behind is no reason to call this one a failure
+    // A failed cleanup of other runs' leftovers must not fail this backup.
     await sweep(store, object, Date.now()).catch(() => undefined);
   } finally {
     for (const source of sources) source.close();
   }
 }
 
-/** All that have slots. Together they have each slot once. */
+/** Transfers every shard that has slots. Together, the parts cover each slot once. */
 async function carryShards(
   sources: readonly ShardSource[],
   store: Store,
@@ -79,7 +83,7 @@ async function carryShards(
   let cuts = await cutShards(sources);
   for (let round = 1; ; round++) {
     const line = randomBytes(6).toString('hex');
-    // without a word of progress slots stay where they are until the end: so one more round is enough
+    // Later rounds report no progress, which keeps slot migration paused until the end. One more round is then enough.
     const progress = new Progress(round === 1 ? say : () => undefined);
     const waiting = cuts.filter((cut) => cut.slots.length > 0 && !carried.has(cut));
     const carry = async (): Promise<void> => {
@@ -87,7 +91,7 @@ async function carryShards(
         const name = partName(object, line, cut.source.name);
         const result = await carryShard(cut.source, cut.index, store, name, progress);
         carried.set(cut, result);
-        // a later file may have taken the place of the one that was there
+        // A newer snapshot may have replaced the original one.
         cut.slots = result.part.slots;
       }
     };
@@ -96,8 +100,8 @@ async function carryShards(
     const wrong = slotsAmiss(all.map(({ part }) => part));
     if (wrong === '') return all;
     if (round === ROUNDS) {
-      const why = 'slots moved while shards were read, and their snapshots were gone';
-      throw new CourierError('SlotsMove', `no backup was made, since ${why}: ${wrong}`);
+      const why = 'slots migrated during the transfer and the original snapshots were deleted';
+      throw new CourierError('SlotsMove', `backup failed because ${why}: ${wrong}`);
     }
     say({ type: 'progress', doneBytes: 0, totalBytes: 0 });
     cuts = await cutShards(sources, cuts);
@@ -140,7 +144,7 @@ async function carryShard(
   }
 }
 
-/** A snapshot file on its way into the store: without its settings, and checked as it passes. */
+/** Streams a snapshot file to the store, removing its settings and verifying it on the way. */
 class Reading {
   readonly census = new Census();
   readBytes = 0;
@@ -175,14 +179,14 @@ class Reading {
       this.#hash.update(piece);
       yield piece;
     }
-    // before the store calls it whole
+    // Verify the end of the file before the store commits the object.
     this.#reader.end();
   }
 
   result(): Omit<Part, 'shard' | 'object' | 'sizeBytes' | 'memoryBytes'> {
     const { records, digest } = this.#reader.end();
     const { head } = this.#reader;
-    invariant(head !== null, 'a file that is whole has a head');
+    invariant(head !== null, 'a complete snapshot file has a header');
     const { index, term, shardTimeMs } = head;
     const slots = this.#source.slotsIn(head);
     return { slots, sha256: this.#hash.digest('hex'), index, term, shardTimeMs, records, digest };

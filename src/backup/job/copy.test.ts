@@ -1,4 +1,6 @@
-/** A backup in another place: the same content, whoever was lost on the way, or nothing at all. */
+/**
+ * Tests copying a backup to another location: the copy has the same content or does not exist, even if a job is killed.
+ */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,7 +31,7 @@ async function verified(place: Access): Promise<unknown> {
   return await lastReport({ store, encryptionKeyFile, task: 'verify', manifest: COPY });
 }
 
-test('a copy is a backup of the same cluster at the same moment, and needs the first no more', async () => {
+test('a copy has the same cluster and time as the original, and does not depend on it', async () => {
   const report = await lastReport(task);
   expect(report).toMatchObject({
     type: 'backup',
@@ -38,11 +40,11 @@ test('a copy is a backup of the same cluster at the same moment, and needs the f
   });
   rmSync(join(root, 'here'), { recursive: true });
   expect(await verified(task)).toMatchObject({ type: 'verified', records: 6 });
-  // whoever comes behind one that was lost says the same
+  // A job that repeats the task reports the same result.
   expect(await lastReport(task)).toEqual(report);
 });
 
-test('a copy may be encrypted with a key of its own', async () => {
+test('a copy can be encrypted with a different key', async () => {
   const encryptionKeyFile = join(root, 'keys');
   writeFileSync(encryptionKeyFile, `far ${'5a'.repeat(32)}\n`);
   const sealed = { ...task, encryptionKeyFile };
@@ -51,7 +53,7 @@ test('a copy may be encrypted with a key of its own', async () => {
   expect(await verified(task)).toMatchObject({ type: 'failed' });
 });
 
-test('a part that is damaged is not passed on', async () => {
+test('a corrupt part is not copied', async () => {
   const { object } = original.parts[1];
   const path = join(root, 'here', object);
   const bytes = readFileSync(path);

@@ -1,4 +1,4 @@
-/** Copies a backup to another place, each part compared with its checksum on the way. */
+/** Copies a backup to another location, verifying the checksum of each part during the transfer. */
 import { createHash, randomBytes } from 'node:crypto';
 import { type Part, totalsOf } from '#backup/catalog/manifest.ts';
 import { copyName, partName } from '#backup/catalog/names.ts';
@@ -16,7 +16,7 @@ import {
   sweep,
 } from './stored-backups.ts';
 
-/** Says the manifest of the copy in the end, also when an earlier run of the same task has written it. */
+/** Reports the manifest of the copy at the end, even if an earlier run of the same task wrote it. */
 export async function copyBackup(
   task: CopyTask,
   source: Store,
@@ -46,7 +46,7 @@ export async function copyBackup(
   const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
   await putManifest(store, object, manifest);
   say({ type: 'backup', object, manifest });
-  // what others left behind is no reason to call this one a failure
+  // A failed cleanup of other runs' leftovers must not fail this copy.
   await sweep(store, object, Date.now()).catch(() => undefined);
 }
 

@@ -1,6 +1,6 @@
 /**
- * At which index of its log each shard is cut. Slots may go from one shard to another meanwhile, with their keys: the
- * snapshots have to have each slot once, or the backup has some keys twice, or lacks them.
+ * Chooses the log index (the cut) at which each shard is backed up. Slots may migrate between shards in the meantime.
+ * The snapshots must cover each slot exactly once, or the backup would duplicate or miss keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { slotsAmiss, type SlotRange } from '#backup/catalog/manifest.ts';
@@ -10,21 +10,21 @@ import type { ShardFacts, ShardSource } from './shard-source.ts';
 export interface Cut {
   readonly source: ShardSource;
   readonly index: number;
-  /** Those of the snapshot. */
+  /** The slots in the snapshot. */
   slots: readonly SlotRange[];
 }
 
 export interface Patience {
-  /** So long it waits until no slot moves. */
+  /** How long to wait for slot migrations to stop. */
   readonly restMs: number;
-  /** So long shards are cut anew that do not fit. */
+  /** How long to retry checkpoints while the snapshots do not cover each slot once. */
   readonly fitMs: number;
 }
 
 const PATIENCE: Patience = { restMs: 60_000, fitMs: 180_000 };
 const LOOK_AGAIN_MS = 500;
 
-/** @param before cuts that do not fit together: those stay whose shards have the same slots as then */
+/** @param before cuts from an earlier, inconsistent round. A cut is reused if its shard still owns the same slots. */
 export async function cutShards(
   sources: readonly ShardSource[],
   before: readonly Cut[] = [],
@@ -44,9 +44,9 @@ export async function cutShards(
     const wrong = slotsAmiss(cuts.map(({ source, slots }) => ({ shard: source.name, slots })));
     if (wrong === '') return cuts;
     if (performance.now() > deadlineMs) {
-      const why = `the shards' snapshots did not fit together for ${fitMs / 1000} s`;
-      const hint = 'do slots move, or has a shard lost its own?';
-      throw new CourierError('SlotsMove', `no backup was made, since ${why}: ${wrong}; ${hint}`);
+      const why = `the shards' snapshots did not cover every slot exactly once within ${fitMs / 1000} s`;
+      const hint = 'check for a running slot migration or a shard that has lost its slots';
+      throw new CourierError('SlotsMove', `backup failed because ${why}: ${wrong}; ${hint}`);
     }
   }
 }

@@ -1,19 +1,19 @@
-/** A task cannot be done, for a reason that is neither the store's nor a member's. */
+/** Errors of a backup job that come from neither the store nor a member. */
 
 export type CourierErrorCode =
-  /** No member gave a shard's content in time. */
+  /** No member provided a snapshot of the shard in time. */
   | 'NoSnapshot'
-  /** Slots went from shard to shard for so long that the shards' snapshots never fitted together. */
+  /** Slots kept migrating, so the shards' snapshots never covered each slot exactly once. */
   | 'SlotsMove'
-  /** What is in the store is not what was put there, or no backup. */
+  /** An object in the store is corrupt or is not a backup. */
   | 'Damaged'
   /** The source of a restore holds data that cannot be loaded completely, such as an append-only file. */
   | 'UnsupportedSource'
-  /** The new cluster has no room for it, or cannot hold what is in it. */
+  /** The new cluster has too little memory for the backup, or cannot hold its content. */
   | 'DoesNotFit'
-  /** Times cannot be shifted, because it is not known from when on. */
+  /** Expiry times cannot be shifted, because the source has no creation time. */
   | 'TimeUnknown'
-  /** A member is not what it should be; the task is of no use any more. */
+  /** A member is not the one that the task describes, so the task is obsolete. */
   | 'WrongMember';
 
 export class CourierError extends Error {

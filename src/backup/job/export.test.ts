@@ -1,4 +1,4 @@
-/** A backup as an RDB file, also when a courier was lost behind its work or somebody else was quicker. */
+/** Tests exporting a backup as an RDB file, including repeated runs and races with other jobs. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('all shards are in one file, and whoever writes it again says the same', async () => {
+test('all shards are exported to one file, and a repeated export reports the same result', async () => {
   const first = await lastReport(task);
   expect(first).toMatchObject({ type: 'exported', object: 'shop/id/monday.rdb', leftOut: [] });
   const path = join(folder, 'shop/id/monday.rdb');
@@ -30,7 +30,7 @@ test('all shards are in one file, and whoever writes it again says the same', as
   expect(readFileSync(path)).toEqual(file);
 });
 
-test('another file of that name stays, and is said', async () => {
+test('a different file with the same name is kept and reported', async () => {
   await lastReport({ ...task, version: 12 });
   expect(await lastReport(task)).toMatchObject({
     type: 'failed',
@@ -41,7 +41,7 @@ test('another file of that name stays, and is said', async () => {
   expect(await lastReport(task)).toMatchObject({ type: 'failed', code: 'Exists' });
 });
 
-test('of a backup that is removed meanwhile no file is left behind', async () => {
+test('no file remains if the backup is deleted during the export', async () => {
   class Removed extends FolderStore {
     override async create(...given: Parameters<FolderStore['create']>): Promise<void> {
       await this.remove([task.manifest]);

@@ -1,10 +1,10 @@
-/** Clients of members, by the certificate that a courier has for them. */
+/** Creates admin API clients for members, using the backup job's certificate. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
 import { NodeClient } from '#admin-client/client.ts';
 
-/** Of all members of a shard, in their order. */
+/** Returns a client for each member of the shard, in the same order. */
 export function clientsOf(
   { clusterId, tlsDir }: Pick<ClusterAccess, 'clusterId' | 'tlsDir'>,
   { members }: ShardAccess,

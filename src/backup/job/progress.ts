@@ -1,4 +1,4 @@
-/** Says how far a task is, at most once a second. */
+/** Reports the progress of a task, at most once a second. */
 import type { Report } from '#backup/catalog/task.ts';
 
 const PAUSE_MS = 1000;
@@ -15,7 +15,7 @@ export class Progress {
     this.#say = say;
   }
 
-  /** So many bytes more are to be carried. Less than 0 takes back what must be done again. */
+  /** Adds to the total number of bytes to transfer. A negative value undoes a failed attempt. */
   expect(bytes: number): void {
     this.#totalBytes += bytes;
   }

@@ -6,7 +6,7 @@ import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { openStore } from '#backup/store/open.ts';
 import { openContent } from './restore-source.ts';
 
-test('an RDB file that does not say when it was made has no times that could be shifted', async () => {
+test('expiry times cannot be shifted for an RDB file without a creation time', async () => {
   const path = mkdtempSync(join(tmpdir(), 'holdfast-content-'));
   onTestFinished(() => rmSync(path, { recursive: true }));
   writeFileSync(join(path, 'dump.rdb'), new RdbFile().expiry(5_000_000).set('k', 'v').end());

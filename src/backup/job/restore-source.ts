@@ -1,4 +1,7 @@
-/** What a restore begins with: the parts of a backup, or RDB files. Looked at first, to tell what does not fit. */
+/**
+ * Opens the source of a restore, either a backup's parts or RDB files, and inspects it so that a restore that cannot
+ * fit fails early.
+ */
 import { memoryFor } from '#backup/catalog/fit.ts';
 import {
   cutAtMs,
@@ -27,22 +30,22 @@ import { CourierError } from './errors.ts';
 import { aofRefusal, rdbFiles, refuseAofName } from './rdb-sources.ts';
 import { paced, readManifest, readPart } from './stored-backups.ts';
 
-/** Called with the size of each piece when it was used. */
+/** Called with the size of each chunk after it is processed. */
 type After = (bytes: number) => Promise<void>;
 
 export interface Content {
   readonly totalBytes: number;
   readonly heads: readonly SourceHead[];
-  /** Keys of databases 1 to 15. */
+  /** The number of keys in databases 1 to 15. */
   readonly furtherKeys: number;
-  /** What Holdfast has no place for, in words. */
+  /** Descriptions of the data that is skipped because Holdfast does not support it. */
   readonly leftOut: readonly string[];
-  /** Bytes of memory that keys of these slots will take; 0 when that is not known before. */
+  /** Estimates the memory in bytes for the keys of these slots; 0 if it cannot be known in advance. */
   memoryFor(slots: readonly SlotRange[]): number;
   pour(into: Reshape, after: After): Promise<void>;
 }
 
-/** What a task says of it. */
+/** The fields of a restore task that describe its source. */
 export type Wanted = Pick<RestoreTask, 'manifest' | 'expiry' | 'nowMs'>;
 
 /** Rejects with the store's errors, `Damaged`, `UnsupportedSource` and `TimeUnknown`. */
@@ -81,13 +84,13 @@ async function readHead(store: Store, part: Part): Promise<SourceHead> {
     reader.push(piece);
     if (reader.head !== null) return reader.head;
   }
-  throw new CourierError('Damaged', `${part.object} in ${store.place} has no beginning`);
+  throw new CourierError('Damaged', `${part.object} in ${store.place} has no snapshot header`);
 }
 
 async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promise<Content> {
   const names = await rdbFiles(store, manifest);
   const shifts = expiry === 'shift';
-  // which one is read: errors name offsets alone
+  // The file being read. Parser errors contain only an offset.
   let current = '';
   const filesOf = (after: After): (() => AsyncIterable<Uint8Array>)[] =>
     names.map((name) => () => {
@@ -106,7 +109,7 @@ async function openRdb(store: Store, { manifest, expiry, nowMs }: Wanted): Promi
   await refuseOverlap(store, names, files, plan.files).catch(inWords);
   const timeless = plan.files.findIndex(({ createdAtMs }) => createdAtMs === 0);
   if (shifts && timeless >= 0) {
-    const what = `${names[timeless]} in ${store.place} does not say when it was made: only expiry keep is possible`;
+    const what = `${names[timeless]} in ${store.place} has no creation time, so expiry times cannot be shifted: use expiry keep`;
     throw new CourierError('TimeUnknown', what);
   }
   const databases = plan.files.flatMap((file) => file.databases);
