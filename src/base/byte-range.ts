@@ -1,7 +1,7 @@
 /**
- * A place among bytes: `bytes[start, end)`, and the same bytes as a DataView whose offsets are those of `bytes`.
- * One is made once and moved about, so that reading a value allocates nothing. What it points to is valid as
- * long as its owner says.
+ * A reusable reference to `bytes[start, end)`, with a DataView that uses the same offsets as `bytes`. Callers create
+ * one and repoint it, so that reading a value allocates nothing. The owner of the bytes defines how long the range
+ * stays valid.
  */
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
@@ -12,12 +12,12 @@ export class ByteRange {
   start = 0;
   end = 0;
 
-  /** How many bytes it covers. */
+  /** The length of the range in bytes. */
   get length(): number {
     return this.end - this.start;
   }
 
-  /** Moves it to bytes[start, end); `view` covers the same bytes as `bytes`. */
+  /** Points the range at bytes[start, end). `view` must cover the same bytes as `bytes`. */
   set(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.bytes = bytes;
     this.view = view;
@@ -25,7 +25,7 @@ export class ByteRange {
     this.end = end;
   }
 
-  /** Lets go of the bytes: it is empty. */
+  /** Empties the range and releases its reference to the bytes. */
   clear(): void {
     this.set(NO_BYTES, NO_VIEW, 0, 0);
   }

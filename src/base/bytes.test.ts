@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter, latin1, passingBytes } from './bytes.ts';
 import { viewOf } from './copy.ts';
 
-test('numbers of seven bits a byte read back, wherever the buffer ends', () => {
+test('LEB128 integers round-trip across buffer growth', () => {
   const numbers = [0, 1, 0x7f, 0x80, 0x3fff, 0x4000, 2 ** 31, 2 ** 32 + 5, Number.MAX_SAFE_INTEGER];
   const writer = new ByteWriter(1);
   for (let round = 0; round < 20; round++) for (const number of numbers) writer.leb128(number);
@@ -14,7 +14,7 @@ test('numbers of seven bits a byte read back, wherever the buffer ends', () => {
   expect(() => new ByteReader(new Uint8Array(9).fill(0x80)).leb128()).toThrow('a number too long');
 });
 
-test('a block of any length is its length and its bytes', () => {
+test('a length-prefixed block of any length round-trips', () => {
   const source = Uint8Array.from({ length: 20_000 }, (_, i) => i * 7);
   const writer = new ByteWriter(1);
   const lengths = [0, 1, 127, 128, 255, 256, 16_383, 16_384];
@@ -30,7 +30,7 @@ test('a block of any length is its length and its bytes', () => {
 
 const LARGE = 9 * 1024 * 1024;
 
-test('a writer that grows or is cleared gives large memory back at once, and keeps what is small', () => {
+test('a writer frees a large buffer immediately when it grows or is cleared, and keeps a small one', () => {
   const writer = new ByteWriter(LARGE);
   writer.uint8(1);
   const first = writer.bytes;
@@ -49,7 +49,7 @@ test('a writer that grows or is cleared gives large memory back at once, and kee
   expect(small.buffer.detached).toBe(false);
 });
 
-test('passing bytes begin with those of the string, however long it is', () => {
+test('the scratch array starts with the bytes of the string, for any string length', () => {
   for (const string of ['\xff\0key', 'k', 'x'.repeat(256), 'y'.repeat(257)]) {
     expect(latin1(passingBytes(string), 0, string.length)).toBe(string);
   }

@@ -1,5 +1,5 @@
 /**
- * Growing and reading byte buffers without Node's Buffer: pure rooms use these. Integers are
+ * Writes, reads and compares byte arrays without Node's Buffer, for use in modules that do no I/O. Integers are
  * little-endian. Lengths are in bytes.
  */
 import { copyBytes, viewOf } from './copy.ts';
@@ -19,13 +19,16 @@ export function text(bytes: Uint8Array, start = 0, end = bytes.length): string {
   return decoder.decode(bytes.subarray(start, end));
 }
 
-/** V8 has no longer string; 24 bytes more are in the longest key that Redis takes. */
+/** The maximum string length of V8. The longest Redis key (512 MiB) is 24 bytes longer. */
 const LONGEST_STRING = 2 ** 29 - 24;
 
-/** Strings up to this length are made faster character by character: V8 copies them each time. */
+/** Up to this length, building a string character by character is faster, although V8 copies it at each step. */
 const SHORT_STRING = 12;
 
-/** bytes[start, end) as a string of one character a byte: a lossless map key, but for a last few of 512 MiB. */
+/**
+ * Returns bytes[start, end) as a string with one character per byte, for use as a map key. The conversion is lossless,
+ * except that the last 24 bytes of a 512 MiB input are cut off.
+ */
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
   if (end - start <= SHORT_STRING) {
     const last = Math.min(end, bytes.length);
@@ -51,7 +54,7 @@ export function fromLatin1(string: string): Uint8Array {
 
 const passing = new Uint8Array(256);
 
-/** As {@link fromLatin1}, at the front of an array that may be longer, and that the next call writes over. */
+/** Like {@link fromLatin1}, but returns a scratch array that may be longer and that the next call overwrites. */
 export function passingBytes(string: string): Uint8Array {
   return string.length > passing.length ? fromLatin1(string) : putLatin1(passing, string);
 }
@@ -76,7 +79,7 @@ export function equalBytes(
   return true;
 }
 
-/** The order of a[aStart, aEnd) and b[bStart, bEnd) as memcmp has it, the shorter first: below, at or above 0. */
+/** Compares two byte ranges like memcmp; a prefix sorts first. Returns a negative number, 0 or a positive number. */
 export function compareBytes(
   a: Uint8Array,
   aStart: number,
@@ -102,24 +105,24 @@ export function hex(bytes: Uint8Array): string {
   return out;
 }
 
-/** A larger buffer is dropped when it has been emptied. */
+/** A buffer above this size is freed when it is cleared. */
 const KEPT_BYTES = 8 * 1024 * 1024;
 
-/** Bytes that a number takes at most. */
+/** The maximum size in bytes of a LEB128 integer. */
 const LONGEST_LEB128 = 8;
 
 /**
- * Gives the memory of a large array back at once: an idle process may not collect garbage for hours. It must be
- * the whole of its buffer, and nobody may look into it again. Small ones are left to the collector, because the
- * first buffer that is detached makes all access to all arrays a little slower.
+ * Frees the memory of a large array immediately, because an idle process may not collect garbage for hours. The array
+ * must span its entire buffer and must not be accessed afterward. Small arrays are left to the garbage collector,
+ * because detaching the first buffer makes every typed-array access slightly slower.
  */
 export function discardLarge(bytes: ArrayBufferView<ArrayBuffer>): void {
   if (bytes.byteLength > KEPT_BYTES) bytes.buffer.transfer(0);
 }
 
 /**
- * An append-only buffer that grows by doubling; `bytes[0, length)` is what was written. Another array is `bytes`
- * after it has grown, or was cleared: a large one is gone then.
+ * An append-only buffer that grows by doubling. `bytes[0, length)` holds the written data. Growing or clearing may
+ * replace `bytes`, and detaches the previous array if it was large.
  */
 export class ByteWriter {
   bytes: Uint8Array<ArrayBuffer>;
@@ -131,13 +134,13 @@ export class ByteWriter {
     this.#view = new DataView(this.bytes.buffer);
   }
 
-  /** Makes room for `count` more bytes. */
+  /** Ensures capacity for `count` more bytes. */
   reserve(count: number): void {
     const need = this.length + count;
     if (need > this.bytes.length) this.#grow(need);
   }
 
-  /** Apart from {@link reserve}, which is inlined wherever something is written. */
+  /** Kept separate from {@link reserve}, which is inlined into every write. */
   #grow(need: number): void {
     let capacity = Math.max(this.bytes.length * 2, 64);
     while (capacity < need) capacity *= 2;
@@ -208,22 +211,22 @@ export class ByteWriter {
     this.length += count;
   }
 
-  /** A length (uint32) and then source[start, end). */
+  /** Writes a length (uint32) followed by source[start, end). */
   block(source: Uint8Array, start = 0, end = source.length): void {
     this.uint32(end - start);
     this.raw(source, start, end);
   }
 
-  /** An integer from 0 to 2^53 - 1 in seven bits a byte, the lowest first (LEB128). */
+  /** Writes an integer from 0 to 2^53 - 1 as LEB128: seven bits per byte, least significant first. */
   leb128(value: number): void {
     this.reserve(LONGEST_LEB128);
     this.length = writeLeb(this.bytes, this.length, value);
   }
 
-  /** A length ({@link leb128}) and then the bytes from `start` to `end` of a view. */
+  /** Writes a length ({@link leb128}) followed by the bytes from `start` to `end` of a view. */
   shortBlock(source: DataView, start: number, end: number): void {
     const count = end - start;
-    // most are short: room is made once for both
+    // Most blocks are short, so reserve space for the length and the bytes in one call.
     this.reserve(LONGEST_LEB128 + count);
     if (count < 0x80) this.bytes[this.length++] = count;
     else this.leb128(count);
@@ -231,7 +234,7 @@ export class ByteWriter {
     this.length += count;
   }
 
-  /** A byte and then a {@link shortBlock}. */
+  /** Writes a tag byte followed by a {@link shortBlock}. */
   taggedBlock(tag: number, source: DataView, start: number, end: number): void {
     const count = end - start;
     this.reserve(1 + LONGEST_LEB128 + count);
@@ -254,17 +257,17 @@ export class ByteWriter {
     this.#view.setUint32(at, value, true);
   }
 
-  /** What was written, as a view that the next write spoils. */
+  /** A view of the written bytes, valid until the next write. */
   get written(): Uint8Array {
     return this.bytes.subarray(0, this.length);
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the written bytes. */
   copy(): Uint8Array {
     return this.bytes.slice(0, this.length);
   }
 
-  /** Forgets everything written, and lets go of memory that only something very large needed. */
+  /** Discards the written bytes, and frees the buffer if it has grown very large. */
   clear(): void {
     this.length = 0;
     if (this.bytes.length <= KEPT_BYTES) return;
@@ -279,7 +282,7 @@ export class TruncatedError extends Error {
   readonly code = 'TRUNCATED';
 }
 
-/** Reads what {@link ByteWriter} wrote, from bytes[at, end). */
+/** Reads the encodings of {@link ByteWriter} from bytes[at, end). */
 export class ByteReader {
   readonly bytes: Uint8Array;
   at: number;
@@ -293,15 +296,16 @@ export class ByteReader {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
-  /** Bytes left. */
+  /** The number of unread bytes. */
   get left(): number {
     return this.end - this.at;
   }
 
-  /** Moves `count` bytes on and returns where they start. Throws {@link TruncatedError}. */
+  /** Advances by `count` bytes and returns their start offset. Throws {@link TruncatedError}. */
   skip(count: number): number {
     const start = this.at;
-    if (count > this.end - start) throw new TruncatedError(`${count} bytes wanted at ${start}`);
+    if (count > this.end - start)
+      throw new TruncatedError(`truncated input: expected ${count} bytes at offset ${start}`);
     this.at = start + count;
     return start;
   }
@@ -331,7 +335,7 @@ export class ByteReader {
     return this.#view.getFloat64(this.skip(8), true);
   }
 
-  /** What {@link ByteWriter.leb128} wrote. */
+  /** Reads an integer written by {@link ByteWriter.leb128}. */
   leb128(): number {
     let value = 0;
     let scale = 1;
@@ -341,10 +345,10 @@ export class ByteReader {
       if (byte < 0x80) return value;
       scale *= 0x80;
     }
-    throw new TruncatedError('a number too long');
+    throw new TruncatedError('LEB128 integer is too long');
   }
 
-  /** Passes a {@link ByteWriter.shortBlock}; returns where its bytes start, which end at `at`. */
+  /** Skips a {@link ByteWriter.shortBlock} and returns the start offset of its bytes, which end at `at`. */
   skipShortBlock(): number {
     return this.skip(this.leb128());
   }

@@ -22,7 +22,7 @@ test('a copy changes exactly its range, for every length and offset', () => {
   }
 });
 
-test('a copy towards the start may overlap what it reads', () => {
+test('a copy to a lower offset may overlap its source', () => {
   const random = new Prng(12);
   for (let count = 0; count <= 300; count++) {
     const bytes = noise(random, 400);
@@ -34,7 +34,7 @@ test('a copy towards the start may overlap what it reads', () => {
   }
 });
 
-test('bytes are the same when each of them is, for every length and offset', () => {
+test('ranges are equal only if every byte is equal, for every length and offset', () => {
   const random = new Prng(13);
   for (let count = 0; count <= 40; count++) {
     const a = noise(random, 60);
@@ -50,7 +50,7 @@ test('bytes are the same when each of them is, for every length and offset', () 
   }
 });
 
-test('a view covers what its array covers, however many arrays take turns', () => {
+test('a cached view covers the bytes of its array when several arrays alternate', () => {
   const whole = new Uint8Array([9, 1, 2, 3, 4, 5, 6, 7]);
   const parts = [whole.subarray(1, 3), whole.subarray(3, 8), whole, new Uint8Array(0)];
   for (let round = 0; round < 20; round++) {
@@ -62,7 +62,7 @@ test('a view covers what its array covers, however many arrays take turns', () =
   }
 });
 
-test('a large array is not kept by the view that was asked for', () => {
+test('the view cache does not retain a large array', () => {
   const small = new Uint8Array(1);
   const view = viewOf(small);
   const large = new Uint8Array(17 * 1024 * 1024);
@@ -71,7 +71,7 @@ test('a large array is not kept by the view that was asked for', () => {
   expect(viewOf(small)).toBe(view);
 });
 
-test('a byte range moves, and clears to nothing', () => {
+test('a byte range can be repointed and cleared', () => {
   const bytes = new Uint8Array(10);
   const range = new ByteRange();
   expect(range.length).toBe(0);
@@ -81,7 +81,7 @@ test('a byte range moves, and clears to nothing', () => {
   expect([range.bytes.length, range.length]).toEqual([0, 0]);
 });
 
-test('the arrays that a script and its commands use in turns keep their views', () => {
+test('the view cache holds all arrays that a script and its commands use alternately', () => {
   const arrays = Array.from({ length: 6 }, () => new Uint8Array(8));
   const views = arrays.map(viewOf);
   for (let turn = 0; turn < 1000; turn++) expect(viewOf(arrays[turn % 6])).toBe(views[turn % 6]);

@@ -1,9 +1,9 @@
 /**
- * Copies and comparisons of short byte ranges without an object: several bytes at a time by DataViews, which for
- * keys and small values is two to four times as fast as a loop over bytes or `set(subarray)`.
+ * Copies and compares short byte ranges without allocating, several bytes at a time through DataViews. For keys and
+ * small values this is two to four times as fast as a byte loop or `set(subarray)`.
  */
 
-/** From this many bytes on, the engine's own copy is faster than steps of eight, for all that it allocates. */
+/** From this size on, the engine's native copy is faster than eight-byte steps, even though it allocates. */
 const LONG_BYTES = 256;
 
 /**
@@ -25,8 +25,8 @@ export function copyBytes(
     copyLong(toView, to, fromView, from, count);
     return;
   }
-  // The last eight bytes stand for whatever the steps leave; they are read before a step can write over them.
-  // `| 0` spares the check for an overflow.
+  // The last eight bytes cover the remainder of the loop. They are read first, before the loop can overwrite them. `|
+  // 0` avoids an overflow check.
   const last = count - 8;
   const tail = fromView.getBigUint64((from + last) | 0, true);
   for (let i = 0; i < last; i += 8) {
@@ -46,7 +46,7 @@ function copyLong(
   target.set(new Uint8Array(fromView.buffer, fromView.byteOffset + from, count));
 }
 
-/** Are a[aStart, aStart + count) and b[bStart, bStart + count) the same bytes? */
+/** Returns whether a[aStart, aStart + count) and b[bStart, bStart + count) are equal. */
 export function sameBytes(
   aView: DataView,
   aStart: number,
@@ -60,7 +60,7 @@ export function sameBytes(
     }
     return true;
   }
-  // as in copyBytes, the last four stand for whatever the steps leave
+  // As in copyBytes, the last four bytes cover the remainder of the loop.
   const last = count - 4;
   for (let i = 0; i < last; i += 4) {
     const word = aView.getInt32((aStart + i) | 0, true);
@@ -70,26 +70,28 @@ export function sameBytes(
 }
 
 /**
- * The last four bytes of a name, 0 of a shorter one. Names that stand together often begin alike, so their ends tell
- * most of them apart.
+ * Returns the last four bytes of a name, or 0 if it is shorter. Names stored together often share a prefix, so the
+ * suffix distinguishes most of them.
  */
 export function tailOf(view: DataView, start: number, count: number): number {
   return count < 4 ? 0 : view.getInt32(start + count - 4, true);
 }
 
-/** A larger array is a request or a value of its own size, which must not outlive its use: 512 MiB, maybe. */
+/**
+ * Larger arrays are not cached. Each holds a single request or value of up to 512 MiB, which must not outlive its use.
+ */
 const LARGEST_REMEMBERED_BYTES = 16 * 1024 * 1024;
 
-/** The socket's buffer, a script's memory, and those in which commands put something together. A power of two. */
+/** The size of the view cache: enough for the socket buffer, a script's memory and scratch buffers. A power of two. */
 const REMEMBERED = 8;
-/** One of so many arrays that had to be searched for is looked at first from then on: mostly, a much used one. */
+/** Every Nth array found by a search is promoted to the fast path. This usually selects a frequently used array. */
 const FAVOUR_EVERY = 61;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
 const arrays = Array.from({ length: REMEMBERED }, () => NO_BYTES);
 const views = arrays.map(() => NO_VIEW);
-/** Fields, because compiled code checks a variable at each use. */
+/** Stored as object fields, because compiled code checks a module-level variable at each use. */
 const known = {
   first: NO_BYTES,
   firstView: NO_VIEW,
@@ -99,7 +101,7 @@ const known = {
   searches: 0,
 };
 
-/** A DataView of the same bytes as `bytes`; the one made before if that was lately. */
+/** Returns a DataView of the same bytes as `bytes`. Views of recently used arrays are cached. */
 export function viewOf(bytes: Uint8Array): DataView {
   if (bytes === known.first) return known.firstView;
   return bytes === known.second ? known.secondView : searchView(bytes);

@@ -1,7 +1,7 @@
-/** CRC-32C (Castagnoli polynomial, RFC 3720 appendix B.4): the checksum of log records and frames. */
+/** Implements the CRC-32C checksum (Castagnoli polynomial, RFC 3720 appendix B.4). */
 const TABLES = makeTables();
 
-/** The CRC-32C of bytes[start, end), continued from `seed` (the CRC of what came before, 0 at first). */
+/** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding bytes, or 0 at the start. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   const [t0, t1, t2, t3] = TABLES;
   let crc = ~seed;

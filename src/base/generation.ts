@@ -1,17 +1,16 @@
 /**
- * Generation: a shard that lost its majority for good goes on, by a person's order, with one member that is left
- * (`#node/shard/replication/generations.ts`). From then on it is of a new generation, and what the others had says
- * nothing any
- * more.
+ * Maps Raft terms to generations. If a shard permanently loses its majority, an administrator can force it to continue
+ * with one surviving member (`#node/shard/replication/generations.ts`). This starts a new generation, and the state of
+ * the other members is ignored from then on.
  *
- * Terms of Raft, and numbers of moves, say of which generation they are: each has a range of its own, so whatever is
- * of a later one is higher. A generation is named after the time of its order, so that of two orders, of which the
- * first seemed to fail, the second counts. The first generation of all is 0.
+ * Raft terms and slot migration numbers encode their generation: each generation has its own range, so every value of a
+ * later generation is higher. The generation number derives from the time of the recovery request. If a first request
+ * seemed to fail and a second is made, the second therefore wins. The initial generation is 0.
  */
 
-/** So many terms: more than there can be elections. */
+/** Terms per generation: more than the number of elections that can occur. */
 const TERMS = 2 ** 25;
-/** The last whose terms fit 53 bits. */
+/** The highest generation whose terms fit in 53 bits. */
 export const LAST_GENERATION = 2 ** 28 - 1;
 const BEGIN_MS = 1_767_225_600_000;
 const UNIT_MS = 10_000;
@@ -25,7 +24,7 @@ export function firstTermOf(generation: number): number {
   return generation * TERMS;
 }
 
-/** The one that follows that of `term`, by an order of this time, in milliseconds since the Unix epoch. */
+/** Returns the generation that follows the one of `term`, for a recovery requested at `orderedMs` (Unix time). */
 export function generationAfter(term: number, orderedMs: number): number {
   const byTime = Math.floor((orderedMs - BEGIN_MS) / UNIT_MS);
   return Math.max(generationOf(term) + 1, byTime);

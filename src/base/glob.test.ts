@@ -51,12 +51,12 @@ test.each([
   expect(matches(pattern, text)).toBe(expected);
 });
 
-test('case is ignored when that is asked for', () => {
+test('case is ignored on request', () => {
   expect(matches('aB[c-d]', 'AbD')).toBe(false);
   expect(matches('aB[c-d]', 'AbD', true)).toBe(true);
 });
 
-test('a pattern of letters, ? and * agrees with the regular expression for it', () => {
+test('a pattern of letters, ? and * matches like the equivalent regular expression', () => {
   const random = new Prng(7);
   for (let round = 0; round < 3000; round++) {
     const pattern = word(random, 'ab?*', 0, 6);
@@ -66,13 +66,13 @@ test('a pattern of letters, ? and * agrees with the regular expression for it', 
   }
 });
 
-test('a pattern made to be slow is not', () => {
+test('a pathological pattern finishes quickly', () => {
   const text = 'a'.repeat(20_000);
   expect(matches(`${'a*'.repeat(900)}b`, text)).toBe(false);
   expect(matches(`${'a*'.repeat(5000)}b`, text)).toBe(false);
 });
 
-test('text after more than a thousand stars is not looked for', () => {
+test('a pattern with text after more than 1000 stars does not match', () => {
   expect(matches(`${'a*'.repeat(1000)}b`, `${'a'.repeat(1000)}b`)).toBe(true);
   expect(matches(`${'a*'.repeat(1001)}b`, `${'a'.repeat(1001)}b`)).toBe(false);
   expect(matches('a*'.repeat(1001), 'a'.repeat(1001))).toBe(true);

@@ -1,8 +1,8 @@
 /**
- * Glob patterns over bytes, wherever users write them: names of keys, members, parameters and commands, and access
- * rules. They match as in Redis (util.c: stringmatchlen): `*`, `?`, `[a-z]`, `[^a]` and `\` before a character that is
- * meant as it is. The quirks are Redis' too: an empty text matches only an empty pattern, an open `[` goes to the
- * pattern's end, ranges compare bytes as signed, and what has too many `*` matches nothing.
+ * Matches glob patterns against bytes: names of keys, members, parameters and commands, and ACL rules. The syntax is
+ * that of Redis (util.c: stringmatchlen): `*`, `?`, `[a-z]`, `[^a]`, and `\` to escape a character. The quirks are also
+ * those of Redis: an empty text matches only an empty pattern, an unclosed `[` extends to the end of the pattern,
+ * ranges compare bytes as signed, and a pattern with too many `*` matches nothing.
  *
  * The matcher only backtracks to the last `*`, which can still take pattern × text steps. It gives up long before that,
  * so the time of a match is linear in the lengths of its inputs.
@@ -16,7 +16,7 @@ const CARET = 0x5e;
 const BACKSLASH = 0x5c;
 const DASH = 0x2d;
 
-/** Text is looked for after no more `*` than this. */
+/** A pattern does not match if it has text after more than this many `*`. */
 const MOST_STARS = 1000;
 
 /** Bytes of the pattern that backtracking may read again, for each byte of the text. */
@@ -42,7 +42,7 @@ export function globMatches(
   return matches;
 }
 
-/** Does text[textStart, textEnd) match pattern[patternStart, patternEnd)? Null if that takes too much backtracking. */
+/** Returns whether the text range matches the pattern range, or null if that takes too much backtracking. */
 export function tryGlob(
   pattern: Uint8Array,
   patternStart: number,
@@ -84,7 +84,9 @@ export function tryGlob(
   return at === patternEnd;
 }
 
-/** Where the pattern goes on if its element at `at` matches `byte`. Otherwise minus the bytes that were read. */
+/**
+ * Returns the next pattern offset if the element at `at` matches `byte`, otherwise the negated number of bytes read.
+ */
 function matchOne(
   pattern: Uint8Array,
   at: number,
@@ -106,7 +108,7 @@ function matchOne(
   }
 }
 
-/** As {@link matchOne}, for what stands after a `[`. */
+/** Like {@link matchOne}, for the character class after a `[`. */
 function matchClass(
   pattern: Uint8Array,
   start: number,
@@ -121,7 +123,7 @@ function matchClass(
   for (; at < end && pattern[at] !== CLOSE; at++) {
     if (pattern[at] === BACKSLASH && at + 1 < end) {
       at++;
-      // Redis compares this one exactly, whatever the case
+      // Redis compares an escaped byte exactly, even when ignoring case.
       if (pattern[at] === byte) found = true;
     } else if (at + 2 < end && pattern[at + 1] === DASH) {
       if (inRange(pattern[at], pattern[at + 2], byte, ignoreCase)) found = true;
@@ -150,7 +152,7 @@ function lower(byte: number): number {
   return byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte;
 }
 
-/** What tolower makes of a signed byte: but for the last, those above 0x7f count as unsigned then. */
+/** Emulates C's tolower on a signed byte: bytes above 0x7f become unsigned, except for 0xff. */
 function lowerInC(byte: number): number {
   return byte < -1 ? byte + 0x100 : lower(byte);
 }

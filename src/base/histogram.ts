@@ -1,20 +1,18 @@
-/**
- * Counts of durations in fixed buckets: an addition for each observation, read at a scrape.
- */
+/** A histogram of durations with fixed buckets. Each observation increments a counter; metrics scrapes read them. */
 
-/** What {@link Histogram} counts, or another that measures. */
+/** The data of a {@link Histogram}, or of another source of duration metrics. */
 export interface HistogramCounts {
   /**
-   * Upper bounds in seconds, ascending; one count more than bounds (the last: above all of them). Without
-   * bounds only sum and count say something.
+   * Upper bounds in seconds, ascending. There is one more count than bounds: the last counts values above all bounds.
+   * Without bounds, only the sum and the total count are meaningful.
    */
   readonly boundsSeconds: readonly number[];
-  /** Observations in each bucket alone, not cumulative. */
+  /** The number of observations in each bucket (not cumulative). */
   readonly counts: ArrayLike<number>;
   readonly sumSeconds: number;
 }
 
-/** 50 µs to 10 s: from a command in memory to a disk that hangs. */
+/** 50 µs to 10 s, which spans an in-memory command to a hung disk. */
 export const DURATION_BOUNDS_SECONDS: readonly number[] = [
   0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5,
   5, 10,

@@ -1,10 +1,10 @@
 /**
- * Invariants: what must hold if our own code is right. A broken one stops the process, because a
- * member that goes on in an unknown state could acknowledge a write that is not safe.
- * Errors of callers and of the world are not invariants: they are values or `Error`s with a `code`.
+ * Assertions for conditions that hold unless Holdfast has a bug. A violation stops the process, because a member that
+ * continues in an unknown state could acknowledge a write that is not durable. Invalid input and environment failures
+ * are not invariant violations: they are returned as values or thrown as `Error`s with a `code`.
  */
 
-/** Thrown by {@link invariant}; nothing but the top of the process may catch it. */
+/** Thrown by {@link invariant}. Only the top-level handler of the process may catch it. */
 export class InvariantError extends Error {
   readonly code = 'INVARIANT';
 }
@@ -14,7 +14,7 @@ export function invariant(condition: boolean, message: string): asserts conditio
   if (!condition) throw new InvariantError(`invariant broken: ${message}`);
 }
 
-/** Marks a place that the compiler knows cannot be reached; a closed set was extended otherwise. */
+/** Marks code that the type checker proves unreachable, such as the default case of an exhaustive switch. */
 export function unreachable(value: never): never {
   throw new InvariantError(`invariant broken: unexpected ${String(value)}`);
 }

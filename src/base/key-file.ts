@@ -1,6 +1,6 @@
 /**
- * What a key file says: a line `<keyId> <64 hexadecimal digits>` for each key; empty lines and lines that begin with
- * `#` do not count. The first key encrypts what is new, all of them read.
+ * Parses an encryption key file. Each key is a line `<keyId> <64 hexadecimal digits>`. Empty lines and lines that begin
+ * with `#` are ignored. The first key encrypts new data; all keys can decrypt.
  */
 
 export const KEY_ID_MAX_BYTES = 64;
@@ -12,7 +12,7 @@ export interface KeyLine {
   readonly digits: string;
 }
 
-/** The keys, at least one, or what is wrong with the file: never with key material. */
+/** Returns the keys (at least one) or an error message. The message never contains key material. */
 export function readKeyLines(content: string): readonly KeyLine[] | string {
   const keys: KeyLine[] = [];
   for (const [i, line] of content.split('\n').entries()) {
@@ -20,11 +20,11 @@ export function readKeyLines(content: string): readonly KeyLine[] | string {
     if (trimmed === '' || trimmed.startsWith('#')) continue;
     const match = LINE.exec(trimmed);
     if (match === null || match[1].length > KEY_ID_MAX_BYTES) {
-      return `line ${i + 1} is not a key id and 64 hexadecimal digits`;
+      return `line ${i + 1} must be a key id followed by 64 hexadecimal digits`;
     }
     const [, id, digits] = match;
-    if (keys.some((key) => key.id === id)) return `line ${i + 1} has the key id ${id} again`;
+    if (keys.some((key) => key.id === id)) return `line ${i + 1} repeats the key id ${id}`;
     keys.push({ id, digits });
   }
-  return keys.length === 0 ? 'there is no key in it' : keys;
+  return keys.length === 0 ? 'the file contains no key' : keys;
 }

@@ -1,8 +1,11 @@
-/** LEB128 integers from 0 to 2^53 - 1 in place: seven bits a byte, the lowest first, all but the last byte marked. */
+/**
+ * Reads and writes LEB128 integers from 0 to 2^53 - 1 in place. Each byte holds seven bits, least significant first,
+ * and every byte except the last has its high bit set.
+ */
 
 export class LebReader {
   bytes: Uint8Array = new Uint8Array(0);
-  /** Where the next one is. */
+  /** The offset of the next integer. */
   at = 0;
 
   read(): number {
@@ -10,7 +13,7 @@ export class LebReader {
     return byte < 0x80 ? byte : this.#readOn(byte & 0x7f);
   }
 
-  /** Passes a byte string: its length, and so many bytes. */
+  /** Skips a length-prefixed byte string. */
   skip(): void {
     const length = this.read();
     this.at += length;
@@ -21,20 +24,20 @@ export class LebReader {
     for (let scale = 0x80; ; scale *= 0x80) {
       const byte = this.bytes[this.at++];
       value += (byte & 0x7f) * scale;
-      // past the end there is nothing
+      // Past the end of the array `byte` is undefined, which also ends the loop.
       if (!(byte >= 0x80)) return value;
     }
   }
 }
 
-/** How many bytes an integer takes. */
+/** Returns the encoded size of an integer in bytes. */
 export function lebBytes(value: number): number {
   let count = 1;
   for (let rest = value; rest > 0x7f; rest = Math.floor(rest / 0x80)) count++;
   return count;
 }
 
-/** Writes it at `at`; returns where it ends. */
+/** Writes `value` at `at` and returns the end offset. */
 export function writeLeb(bytes: Uint8Array, at: number, value: number): number {
   let to = at;
   let rest = value;

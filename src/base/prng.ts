@@ -1,6 +1,6 @@
 /**
- * Seeded pseudo-random numbers (xoshiro128**, Blackman and Vigna 2018), so that every run of a pure
- * room can be repeated from its seed. Not for secrets.
+ * A seeded pseudo-random number generator (xoshiro128**, Blackman and Vigna 2018), so that a run of deterministic code
+ * can be reproduced from its seed. Not suitable for secrets.
  */
 export class Prng {
   #a: number;
@@ -10,7 +10,7 @@ export class Prng {
 
   /** @param seed any 32-bit integer; equal seeds give equal sequences. */
   constructor(seed: number) {
-    // splitmix32 spreads the seed over the state
+    // Expand the seed into the state with splitmix32.
     let z = seed | 0;
     const next = (): number => {
       z = (z + 0x9e3779b9) | 0;

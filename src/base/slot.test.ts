@@ -3,7 +3,7 @@ import { utf8 } from './bytes.ts';
 import { Prng } from './prng.ts';
 import { crc16, slotOfKey } from './slot.ts';
 
-/** Bit by bit, as the specification defines it. */
+/** A bit-by-bit reference implementation that follows the specification. */
 function crc16Slowly(bytes: Uint8Array): number {
   let crc = 0;
   for (const byte of bytes) {
@@ -15,7 +15,7 @@ function crc16Slowly(bytes: Uint8Array): number {
   return crc;
 }
 
-test('the checksum is CRC16-XMODEM, at every length and place', () => {
+test('the checksum is CRC16-XMODEM for every length and offset', () => {
   expect(crc16(utf8('123456789'), 0, 9)).toBe(0x31c3);
   const seed = 77;
   const random = new Prng(seed);
@@ -32,7 +32,7 @@ test('the checksum is CRC16-XMODEM, at every length and place', () => {
   }
 });
 
-test('only what stands in the first braces counts, unless there is nothing in them', () => {
+test('only the hash tag in the first braces is hashed, unless it is empty', () => {
   const slot = (key: string): number => slotOfKey(utf8(key), 0, utf8(key).length);
   const whole = (key: string): number => crc16Slowly(utf8(key)) & 16383;
   expect(slot('foo')).toBe(12182); // redis-cli CLUSTER KEYSLOT foo

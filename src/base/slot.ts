@@ -1,6 +1,6 @@
 /**
- * Keys to slots as in the Redis Cluster specification: CRC16 (XMODEM) of the key, or of its hash tag,
- * modulo 16384.
+ * Maps keys to hash slots as in the Redis Cluster specification: CRC16 (XMODEM) of the key, or of its hash tag, modulo
+ * 16384.
  */
 export const SLOT_COUNT = 16384;
 
@@ -8,8 +8,8 @@ const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 
 /**
- * Four tables of 256: the first is the usual one, of a byte; table k is of a byte that k more follow. So four
- * bytes take four look-ups that do not wait for each other.
+ * Four tables of 256 entries (slicing-by-4). Table 0 is the usual byte table; table k is for a byte followed by k more
+ * bytes. Four input bytes then take four independent lookups.
  */
 const TABLES = new Uint16Array(4 * 256);
 for (let i = 0; i < 256; i++) {
@@ -38,7 +38,7 @@ export function crc16(bytes: Uint8Array, start: number, end: number): number {
   return crc;
 }
 
-/** The slot (0 to 16383) of the key bytes[start, end). Only what stands in the first {…} counts, unless empty. */
+/** Returns the slot (0 to 16383) of the key bytes[start, end). If the first {…} is not empty, only it is hashed. */
 export function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at++) {
     if (bytes[at] === OPEN_BRACE) return slotOfTagged(bytes, start, end, at);
@@ -46,7 +46,7 @@ export function slotOfKey(bytes: Uint8Array, start: number, end: number): number
   return crc16(bytes, start, end) & (SLOT_COUNT - 1);
 }
 
-/** The same of a key whose first `{` is at `open`. */
+/** Returns the slot of a key whose first `{` is at `open`. */
 function slotOfTagged(bytes: Uint8Array, start: number, end: number, open: number): number {
   for (let close = open + 1; close < end; close++) {
     if (bytes[close] !== CLOSE_BRACE) continue;

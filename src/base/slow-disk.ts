@@ -1,5 +1,5 @@
 /**
- * From this usual time of a sync on, the command line and the dashboards call a disk slow. SSDs and the volumes of
- * clouds take some milliseconds, also for large batches less than this.
+ * The typical sync duration at which the CLI and the dashboards report a disk as slow. SSDs and cloud volumes take a
+ * few milliseconds, and stay below this threshold even for large batches.
  */
 export const SLOW_SYNC_SECONDS = 0.05;

@@ -1,60 +1,60 @@
 /**
- * The cell: the memory that the command thread and the pulse thread share, and why no lease breaks while the
- * pulse thread promises in the command thread's name.
+ * Defines the cell, which is the memory shared by the command thread and the heartbeat thread, and explains why leases
+ * stay safe when the heartbeat thread acknowledges heartbeats on behalf of the command thread.
  *
- * The danger: the pulse thread of a follower answers a leader's pulse, by which it promises no vote for an
- * election timeout (raft SPEC R6), while its command thread votes for somebody else. Neither may wait for the
- * other, so both say what they are about to do before they look at what the other does (Dekker):
+ * The race to prevent: a follower's heartbeat thread acknowledges the leader's heartbeat, which is a promise not to
+ * vote for one election timeout (raft SPEC R6), while its command thread votes for another member. Neither thread may
+ * wait for the other, so each publishes its intent before it reads the other's (Dekker's algorithm):
  *
- *   command thread                               pulse thread
- *   V1  STATE := leaving for term t              A1  STATE is "follows" in the term of the pulse, else no answer
- *   V2  reads PROMISE                            A2  PROMISE := until when it promises
- *   V3  votes only if that time is over          A3  answers only if STATE is still what A1 read
+ *   command thread                               heartbeat thread
+ *   V1  STATE := "leaving" for term t            A1  continues only if STATE is "follows" in the heartbeat's term
+ *   V2  reads PROMISE                            A2  PROMISE := end time of the promise
+ *   V3  votes only if that time has passed       A3  acknowledges only if STATE is unchanged since A1
  *
- * Atomics are sequentially consistent, so in the one order of all steps either A2 comes before V2, and the vote is
- * refused; or V1 and V2 come before A2, and A3 sees that STATE has changed: once a vote in term t is given, STATE
- * says t or more for ever, and the pulse was of an earlier term. (A pulse of term t itself harms nobody: its sender
- * leads t, so nobody else wins t.) A refused vote, or a pre-vote, which binds nobody, leaves the old term behind:
- * STATE may then say "follows" again. `interleaving.test.ts` tries every order of these steps.
+ * Atomics are sequentially consistent, so the total order of all steps has two cases. If A2 precedes V2, the vote is
+ * refused. Otherwise V1 and V2 precede A2, and A3 sees that STATE has changed: after a vote in term t, the term in
+ * STATE is always t or higher, and the heartbeat was from an earlier term. (A heartbeat of term t itself is harmless:
+ * its sender leads t, so no other member can win t.) A refused vote, or a pre-vote, which is not binding, leaves the
+ * member in the old term, so STATE may return to "follows". `interleaving.test.ts` checks every order of these steps.
  *
- * PROMISE is never shortened, also not by a pulse thread that was started anew after the first one died. A process
- * that starts keeps the promise of the one before it in the Raft core (`Core`'s constructor).
+ * PROMISE never decreases, even if the heartbeat thread dies and is restarted. After a process restart, the Raft core
+ * honors the promise of the previous process (see the constructor of `Core`).
  *
- * On the leader nothing can be unsafe: the pulse thread writes down which of its pulses was answered, with their
- * term, and only the command thread judges the lease, in the term that it leads now.
+ * The leader has no such race. Its heartbeat thread only records which heartbeats were acknowledged, with their term.
+ * Only the command thread evaluates the lease, for the term that it currently leads.
  *
- * Words of 64 bits are read and written whole. A stamp (a time with its term) takes two: the time is cleared before
- * the term is written and set after; a reader that sees the same time before and after reading the term has the
- * term that belongs to it, because the times of one stamp rise. Times are microseconds of the command thread's
- * monotonic clock (`epoch.ts`); 0: never.
+ * 64-bit words are read and written atomically. A stamp (a time with its term) takes two words. The writer clears the
+ * time, writes the term and then sets the time. A reader that sees the same time before and after reading the term has
+ * a consistent pair, because the times in one stamp strictly increase. Times are microseconds on the command thread's
+ * monotonic clock (`epoch.ts`); 0 means never.
  *
- * BigInts are garbage. So this is for what happens at most every few milliseconds: ticks, pulses, votes, a change of
- * role, a lease that has run out. No command and no turn comes here.
+ * Each access allocates a BigInt, so use the cell only for events that occur at most every few milliseconds: ticks,
+ * heartbeats, votes, role changes and lease expiry. Do not access it per command or per event-loop iteration.
  */
 import { invariant } from '#base/invariant.ts';
 import type { PulseStanding } from '#node/shard/ports.ts';
 
-/** What the command thread says of its member: a {@link CellState}. */
+/** The member's term and role as published by the command thread: a {@link CellState}. */
 export const STATE = 0;
-/** When the command thread last ticked. */
+/** The time of the command thread's last tick. */
 export const TICK = 1;
-/** When a follower's core last heard of its leader itself. */
+/** The time at which a follower's Raft core last received a message from the leader. */
 export const CONTACT = 2;
-/** Until when the pulse thread has promised no vote. */
+/** The time until which the heartbeat thread has promised that this member will not vote. */
 export const PROMISE = 3;
-/** Stamp: the last pulse that was answered. */
+/** The stamp of the last heartbeat that this member acknowledged. */
 export const HEARD = 4;
 const FIRST_SLOT = 6;
 /**
- * Stamps of what others answered. A slot belongs to one memberId for the life of the process, so that no answer is
- * ever taken for another member's.
+ * The number of slots for stamps of other members' acknowledgments. A slot belongs to one memberId for the life of the
+ * process, so an acknowledgment is never attributed to the wrong member.
  */
 export const SLOTS = 1024;
 const WORDS = FIRST_SLOT + 2 * SLOTS;
 
 export const CELL_BYTES = 8 * WORDS;
 
-/** As numbered in the cell. */
+/** The array index is the value stored in the cell. */
 const STANDINGS = ['leaving', 'follows', 'leads'] as const satisfies readonly PulseStanding[];
 
 export interface CellState {
@@ -62,19 +62,19 @@ export interface CellState {
   readonly standing: PulseStanding;
 }
 
-/** Memory of 64-bit words under sequentially consistent reads and writes. */
+/** An array of 64-bit words with sequentially consistent reads and writes. */
 export interface Words {
   load(at: number): bigint;
   store(at: number, value: bigint): void;
 }
 
-/** The real one, on memory that threads share. */
+/** The production implementation, backed by a SharedArrayBuffer. */
 export class SharedWords implements Words {
   readonly #words: BigInt64Array;
 
-  /** @param memory of {@link CELL_BYTES}, all zero at first. */
+  /** @param memory {@link CELL_BYTES} bytes, initially zero. */
   constructor(memory: SharedArrayBuffer) {
-    invariant(memory.byteLength === CELL_BYTES, 'a cell has its size');
+    invariant(memory.byteLength === CELL_BYTES, 'the cell buffer must be CELL_BYTES long');
     this.#words = new BigInt64Array(memory);
   }
 
@@ -95,20 +95,20 @@ export function decodeState(word: bigint): CellState {
   return { term: Number(word / 4n), standing: STANDINGS[Number(word % 4n)] };
 }
 
-/** The word of a slot's stamp. */
+/** Returns the word index of a slot's stamp. */
 export function slotWord(slot: number): number {
-  invariant(slot >= 0 && slot < SLOTS, 'a slot is in the cell');
+  invariant(slot >= 0 && slot < SLOTS, 'the slot index must be within the cell');
   return FIRST_SLOT + 2 * slot;
 }
 
-/** Puts a time, later than the one before, with its term into the stamp at `at`. One thread writes a stamp. */
+/** Writes a time and its term to the stamp at `at`. Times must increase, and each stamp has a single writer. */
 export function writeStamp(words: Words, at: number, term: number, atUs: number): void {
   words.store(at, 0n);
   words.store(at + 1, BigInt(term));
   words.store(at, BigInt(atUs));
 }
 
-/** The time of the stamp at `at` in microseconds; 0 when it is of another term, absent, or being written. */
+/** Returns the time of the stamp at `at` in microseconds, or 0 if it is unset, being written or from another term. */
 export function readStamp(words: Words, at: number, term: number): number {
   const before = words.load(at);
   const stampTerm = words.load(at + 1);
@@ -116,7 +116,7 @@ export function readStamp(words: Words, at: number, term: number): number {
   return words.load(at) === before ? Number(before) : 0;
 }
 
-/** The last microsecond that is not after `ms`. */
+/** Converts milliseconds to microseconds, rounding down. */
 export function toUs(ms: number): number {
   return Math.floor(ms * 1000);
 }

@@ -1,6 +1,6 @@
 /**
- * The command thread's half of the pulse: what it says of its member, and what it takes from the pulse thread. The
- * port of a {@link Member} onto the cell; `cell.ts` says why this is safe.
+ * The command thread's access to the memory that it shares with the heartbeat thread. It publishes the term and role of
+ * a {@link Member}, and reads the heartbeat thread's results. `cell.ts` explains why this is safe.
  */
 import type { Pulse, PulseStanding } from '#node/shard/ports.ts';
 import {
@@ -21,12 +21,12 @@ export class CommandSide implements Pulse {
   readonly #words: Words;
   readonly #leads: () => void;
   readonly #slots = new Map<string, number>();
-  /** What STATE says. */
+  /** The values last written to STATE. */
   #term = 0;
   #standing: PulseStanding = 'leaving';
   #contactMs = 0;
 
-  /** @param leads told when the member begins to lead: from then on there are pulses to send. */
+  /** @param leads called when the member becomes leader, so that the heartbeat thread starts sending. */
   constructor(words: Words, leads: () => void = () => undefined) {
     this.#words = words;
     this.#leads = leads;
@@ -50,7 +50,7 @@ export class CommandSide implements Pulse {
   }
 
   beforeVote(term: number): number {
-    // a pre-vote of a higher term may have been judged since the last `publish`
+    // A pre-vote for a higher term may have been evaluated since the last `publish`.
     this.publish(Math.max(term, this.#term), 'leaving');
     return Number(this.#words.load(PROMISE)) / 1000;
   }
@@ -64,7 +64,7 @@ export class CommandSide implements Pulse {
     return slot === undefined ? 0 : readStamp(this.#words, slotWord(slot), term) / 1000;
   }
 
-  /** The slot of `memberId`, for life; -1 when there are none left, and it gets no pulse. */
+  /** Returns the permanent slot of `memberId`, or -1 if none is free, in which case it gets no thread heartbeats. */
   slotOf(memberId: string): number {
     const known = this.#slots.get(memberId);
     if (known !== undefined) return known;

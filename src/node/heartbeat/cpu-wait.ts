@@ -1,11 +1,11 @@
-/** What Linux says of the time that the command thread has waited for a processor. */
+/** Reads from Linux scheduler statistics how long the command thread has waited for a CPU. */
 import { readFileSync } from 'node:fs';
 import type { ProcessorWait } from './stall.ts';
 
-/** The main thread of a process has its id; other threads may read this too. */
+/** The main thread's ID equals the process ID. Other threads may read this file too. */
 const FILE = `/proc/self/task/${process.pid}/schedstat`;
 
-/** Reads `<ran ns> <waited ns> <times>`; 0 on other systems. */
+/** Parses `<run time ns> <wait time ns> <timeslices>`. Returns 0 on other operating systems. */
 export const processorWaitUs: ProcessorWait = () => {
   try {
     const waitedNs = Number(readFileSync(FILE, 'latin1').split(' ')[1]);

@@ -1,13 +1,15 @@
 /**
- * One clock for both threads. `performance.now()` counts from another moment in each thread; what it counts is the
- * system's monotonic clock, as `process.hrtime` does, whose zero is the same everywhere. So the command thread
- * finds out once where its own zero lies, and the pulse thread counts from there.
+ * Gives the command thread and the heartbeat thread a common clock. `performance.now()` has a different origin in each
+ * thread. It uses the same monotonic system clock as `process.hrtime`, whose origin is the same in all threads. The
+ * command thread therefore measures its own origin once, and the heartbeat thread counts from that origin.
  */
 
-/** Looks; the one that took the least time says it best. */
+/** The number of samples. The sample that took the least time is the most accurate. */
 const LOOKS = 50;
 
-/** The time of `process.hrtime.bigint()` at which this thread's `performance.now()` was 0; within microseconds. */
+/**
+ * Returns the `process.hrtime.bigint()` value at which this thread's `performance.now()` was 0, within microseconds.
+ */
 export function findEpochNs(): bigint {
   let best = { tookNs: 2n ** 62n, epochNs: 0n };
   for (let look = 0; look < LOOKS; look++) {

@@ -1,14 +1,16 @@
 /**
- * The pulse thread's half of the pulse, without its sockets and timers: which pulse is sent, whether one that came
- * is answered, and what an answer means. Times are arguments; the simulator runs this as an actor of its own.
+ * The logic of the heartbeat thread, without sockets or timers: which heartbeat to send, whether to acknowledge a
+ * received one, and how to record an acknowledgment. Times are arguments, so the simulator can run it as an actor.
  *
- * A pulse says "the sender leads this term and its command thread lives"; an answer to it promises, like one to a
- * heartbeat of the core, no vote for the shortest election timeout. Both sides stop when it would hide more than a
- * busy command thread: each when its own is stuck (`stall.ts`), a follower also when its core, while it ran, has not
- * heard of the leader itself for `maxStallMs` and an election timeout: then the peer link is gone. Of a leader that
- * says it is busy for long nothing else can be heard, so a follower bears with it for longer.
+ * A thread heartbeat means that the sender leads this term and its command thread is alive. As with a heartbeat of the
+ * Raft core, an acknowledgment is a promise not to vote for the minimum election timeout.
  *
- * The order of the steps in {@link PulseSide.answers} is what safety rests on; `cell.ts` says why.
+ * Thread heartbeats must hide only a busy command thread. Each side stops if its own command thread is stuck
+ * (`stall.ts`). A follower also stops if its Raft core, while running, has received nothing from the leader for
+ * `maxStallMs` plus an election timeout, which means that the peer link is down. A leader that reports a long busy
+ * period cannot send anything else, so the follower then waits longer.
+ *
+ * Safety depends on the order of the steps in {@link PulseSide.answers}; see `cell.ts`.
  */
 import { LONGEST_STALLS, type ProcessorWait, Stall } from './stall.ts';
 import {
@@ -26,20 +28,20 @@ import {
 } from './cell.ts';
 
 export interface PulseTiming {
-  /** The shortest election timeout: what an answer promises. */
+  /** The minimum election timeout, which is the duration of the promise made by an acknowledgment. */
   readonly electionTimeoutMs: number;
-  /** How often a leader's pulse goes out. */
+  /** The interval between a leader's heartbeats. */
   readonly heartbeatMs: number;
-  /** Longest silence of the command thread for which the pulse goes on, without what it waits for a processor. */
+  /** How long heartbeats continue without a tick of the command thread, excluding time that it waits for a CPU. */
   readonly maxStallMs: number;
 }
 
-/** What goes over the wire, and comes back unchanged as the answer. */
+/** A heartbeat message. The acknowledgment echoes it unchanged. */
 export interface Beat {
   readonly term: number;
-  /** By the sender's clock, in whole microseconds. */
+  /** The send time on the sender's clock, in whole microseconds. */
   readonly sentUs: number;
-  /** The sender's command thread is in a long turn, or was until lately: its core says nothing meanwhile. */
+  /** The sender's command thread is or recently was in a long event-loop iteration, so its Raft core sends nothing. */
   readonly busy: boolean;
 }
 
@@ -47,9 +49,9 @@ export class PulseSide {
   readonly #words: Words;
   readonly #timing: PulseTiming;
   readonly #stall: Stall;
-  /** The last pulse sent: nobody can have answered a later one. */
+  /** The last heartbeat sent. No valid acknowledgment can be newer. */
   #sent: Beat = { term: 0, sentUs: 0, busy: false };
-  /** Until then pulses say that this member is busy: its core needs some time to be heard again. */
+  /** Heartbeats carry the busy flag until this time, because the Raft core needs time to reach followers again. */
   #busyUntilUs = 0;
   #promisedUs: number;
   #heardUs: number;
@@ -58,17 +60,17 @@ export class PulseSide {
     this.#words = words;
     this.#timing = timing;
     this.#stall = new Stall(words, timing.maxStallMs, 2 * timing.heartbeatMs, waitedUs);
-    // a thread before this one may have promised more
+    // A previous heartbeat thread may have made a promise that is still valid.
     this.#promisedUs = Number(words.load(PROMISE));
     this.#heardUs = Number(words.load(HEARD));
   }
 
-  /** While it does there is a pulse to send, unless its command thread is stuck. */
+  /** Whether this member leads. If so, heartbeats are sent unless the command thread is stuck. */
   get leads(): boolean {
     return decodeState(this.#words.load(STATE)).standing === 'leads';
   }
 
-  /** The pulse to send to every other member now; null when this one does not lead or its command thread is stuck. */
+  /** Returns the heartbeat to send to all other members, or null if not the leader or the command thread is stuck. */
   beat(nowMs: number): Beat | null {
     const { term, standing } = decodeState(this.#words.load(STATE));
     if (standing !== 'leads') return null;
@@ -80,9 +82,7 @@ export class PulseSide {
     return this.#sent;
   }
 
-  /**
-   * A leader's pulse came: true when it is to be answered. `nowMs` was read after it came.
-   */
+  /** Handles a leader's heartbeat and returns whether to acknowledge it. Read `nowMs` after the heartbeat arrives. */
   answers(pulse: Beat, nowMs: number): boolean {
     const words = this.#words;
     const nowUs = toUs(nowMs);
@@ -91,11 +91,11 @@ export class PulseSide {
     if (standing !== 'follows' || term !== pulse.term) return false;
     if (this.#stall.isStuck(nowUs)) return false;
     const { electionTimeoutMs, maxStallMs } = this.#timing;
-    // what has come since its last tick the core could not hear
+    // The core could not process messages that arrived after its last tick, so that time does not count.
     const listenedUs = Math.min(nowUs, Number(words.load(TICK))) - Number(words.load(CONTACT));
     const mostMs = pulse.busy ? LONGEST_STALLS * maxStallMs : maxStallMs;
     if (listenedUs > (mostMs + electionTimeoutMs) * 1000) return false;
-    // a millisecond on top: no rounding on the way to the vote shortens what was promised
+    // The extra millisecond ensures that rounding before the vote check cannot shorten the promise.
     this.#promisedUs = Math.max(this.#promisedUs, nowUs + (electionTimeoutMs + 1) * 1000);
     words.store(PROMISE, BigInt(this.#promisedUs));
     if (words.load(STATE) !== state) return false;
@@ -107,7 +107,8 @@ export class PulseSide {
   }
 
   /**
-   * The member of `slot` answered. False when it answers what was never sent: it does not speak this protocol.
+   * Records an acknowledgment from the member in `slot`. Returns false if that heartbeat was never sent, which is a
+   * protocol violation.
    */
   answered(slot: number, { term, sentUs }: Beat): boolean {
     if (term > this.#sent.term || (term === this.#sent.term && sentUs > this.#sent.sentUs))

@@ -1,4 +1,4 @@
-/** The pulse with real threads and sockets on loopback. This thread plays the command threads of all members. */
+/** Tests heartbeat threads with real threads and loopback sockets. The test acts as every member's command thread. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
@@ -67,7 +67,7 @@ class Member {
   }
 }
 
-/** A leader and a follower of it that know each other. */
+/** Starts a leader and a follower that have each other's address. */
 async function pair(options: Partial<PulseThreadOptions>[] = [{}, {}]): Promise<[Member, Member]> {
   const leader = await new Member(1, options[0]).start();
   const follower = await new Member(2, options[1]).start();
@@ -90,12 +90,12 @@ function answered(leader: Member, follower: Member): number {
   return leader.thread.command.answeredSentMs(follower.memberId, TERM);
 }
 
-/** Stands still, as a command thread does in a long script. */
+/** Blocks this thread, as a long script blocks a command thread. */
 function stall(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
 }
 
-/** As {@link stall}, until it is so; at most for as long as a leader may. */
+/** Like {@link stall}, until the condition holds, but for less than `maxStallMs`. */
 function stallUntil(isSo: () => boolean): void {
   const endMs = performance.now() + TIMING.maxStallMs - 1000;
   while (!isSo() && performance.now() < endMs) stall(10);
@@ -108,7 +108,7 @@ async function tlsDir(trusted: TestCa, cluster = CLUSTER, authority = trusted): 
   return directory;
 }
 
-test('a leader is answered and a follower hears of it, also while both command threads stand still', async () => {
+test('heartbeats are sent and acknowledged while both command threads are blocked', async () => {
   const [leader, follower] = await pair();
   await until(() => answered(leader, follower) > 0, leader, follower);
   expect(follower.thread.command.heardMs(TERM)).toBeGreaterThan(0);
@@ -123,7 +123,7 @@ test('a leader is answered and a follower hears of it, also while both command t
   expect(answered(leader, follower)).toBeLessThan(nowMs + 1);
 });
 
-test('the pulse ends maxStallMs after the last tick of the leader', async () => {
+test('heartbeats stop maxStallMs after the last tick of the leader', async () => {
   const timing = { ...TIMING, maxStallMs: 300 };
   const [leader, follower] = await pair([{ timing }, {}]);
   await until(() => answered(leader, follower) > 0, leader, follower);
@@ -135,7 +135,7 @@ test('the pulse ends maxStallMs after the last tick of the leader', async () => 
   await until(() => answered(leader, follower) > lastTickMs + 800, leader, follower);
 });
 
-test('over TLS, with certificates that are read anew while it runs', async () => {
+test('heartbeats work over TLS, and certificates are reloaded at run time', async () => {
   const ca = await makeCa();
   const [first, second] = [await tlsDir(ca), await tlsDir(ca)];
   const [leader, follower] = await pair([{ tlsDir: first }, { tlsDir: second }]);
@@ -147,7 +147,7 @@ test('over TLS, with certificates that are read anew while it runs', async () =>
   await until(() => third.heard('up'));
 });
 
-test('who has a certificate of another cluster, or of another authority, is refused', async () => {
+test('a peer with a certificate from another cluster or another CA is refused', async () => {
   const ca = await makeCa();
   for (const strange of [await tlsDir(ca, 'other'), await tlsDir(ca, CLUSTER, await makeCa())]) {
     const [leader, follower] = await pair([{ tlsDir: await tlsDir(ca) }, { tlsDir: strange }]);
@@ -156,7 +156,7 @@ test('who has a certificate of another cluster, or of another authority, is refu
   }
 });
 
-test('what is no pulse closes the connection', async () => {
+test('an invalid heartbeat frame closes the connection', async () => {
   const leader = await new Member(1).start();
   leader.thread.setMembers([{ ...leader.target, memberId: '0000000000000002' }]);
   leader.thread.command.publish(TERM, 'leads');
@@ -178,7 +178,7 @@ test('what is no pulse closes the connection', async () => {
   await once(peer, 'close');
 });
 
-test('a thread that dies is told of, and another one takes its place', async () => {
+test('a heartbeat thread that dies is reported and restarted', async () => {
   const [leader, follower] = await pair();
   await until(() => answered(leader, follower) > 0, leader, follower);
   expect(leader.thread.linkStates()).toEqual({ [follower.name]: 1 });
@@ -190,7 +190,7 @@ test('a thread that dies is told of, and another one takes its place', async () 
   await until(() => answered(leader, follower) > diedMs, leader, follower);
 });
 
-test('a port that is taken is told at the start', async () => {
+test('start fails if the port is in use', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   cleanups.push(() => server.close());
   await once(server, 'listening');

@@ -1,7 +1,8 @@
 /**
- * The pulse thread (see `heartbeat.ts`): its own listener and links to the other members of the shard, and one timer.
- * What it sends and answers is decided in `heartbeat-side.ts`. It knows of the command thread only the cell, and the
- * addresses that it is given. What else needs such a thread is its guest, as a thread of its own costs 10 MiB.
+ * The entry point of the heartbeat thread (see `heartbeat.ts`). It has its own listener, its own links to the other
+ * members of the shard, and one timer. `heartbeat-side.ts` decides what to send and acknowledge. Its only inputs from
+ * the command thread are the shared memory and the member addresses. It also hosts other code that needs a responsive
+ * thread, because each additional thread costs 10 MiB.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { invariant } from '#base/invariant.ts';
@@ -14,18 +15,20 @@ import type { PulseGuest, PulseOrder, PulseWorkerData, WorkerNews } from './hear
 import { processorWaitUs } from './cpu-wait.ts';
 import { PulseSide } from './heartbeat-side.ts';
 
-invariant(parentPort !== null, 'heartbeat-worker.ts runs as a thread');
+invariant(parentPort !== null, 'heartbeat-worker.ts must run as a worker thread');
 const parent = parentPort;
 const { self, host, port, tlsDir, tlsReloadMs, silenceMs, timing, cell, epochNs, guest } =
   workerData as PulseWorkerData;
 
-/** A member that takes nothing gets no more; what is older than this many pulses is worth nothing. */
+/**
+ * The send queue limit for a member that is not reading. Heartbeats queued beyond this would be too old to be useful.
+ */
 const QUEUED_BYTES = 1024;
 
 const side = new PulseSide(new SharedWords(cell), timing, processorWaitUs);
 /** The other members of the shard, and their slots in the cell. */
 let slots: ReadonlyMap<string, number> = new Map();
-/** Only who leads is woken for the next pulse. */
+/** The timer for the next heartbeat. It runs only on the leader. */
 let nextBeat: NodeJS.Timeout | null = null;
 
 const tls =
@@ -70,7 +73,7 @@ if (guest !== null) await serve(guest);
 
 try {
   const listening = await links.listen(0);
-  // a thread before this one may have died while the member led
+  // The member may already be the leader if a previous heartbeat thread died.
   if (nextBeat === null) beat();
   tell({ what: 'listening', port: listening });
 } catch (error) {
@@ -98,7 +101,7 @@ function take(from: string, type: number, payload: Uint8Array): void {
   const came = decodeBeat(payload);
   const known = came !== null && (type === FRAME_PULSE || type === FRAME_ANSWER);
   if (!known) {
-    links.drop(from, 'not a pulse');
+    links.drop(from, 'invalid heartbeat frame');
     return;
   }
   const slot = slots.get(from);
@@ -106,7 +109,7 @@ function take(from: string, type: number, payload: Uint8Array): void {
   if (type === FRAME_PULSE) {
     if (side.answers(came, nowMs)) links.send(from, FRAME_ANSWER, payload);
   } else if (!side.answered(slot, came)) {
-    links.drop(from, 'it answers a pulse that was never sent');
+    links.drop(from, 'peer acknowledged a heartbeat that was never sent');
   }
 }
 

@@ -1,4 +1,4 @@
-/** Both halves of the pulse on one cell, with time as an argument. */
+/** Tests the command-thread side and the heartbeat-thread side on one shared memory cell, with explicit times. */
 import { expect, test } from 'vitest';
 import { ByteReader } from '#base/bytes.ts';
 import { decodeBeat, encodeBeat } from './message.ts';
@@ -13,13 +13,13 @@ const OTHER = '00000000000000a2';
 function member() {
   const words = new SharedWords(new SharedArrayBuffer(CELL_BYTES));
   const command = new CommandSide(words);
-  /** What its command thread has waited for a processor. */
+  /** The time that the command thread has waited for a CPU. */
   const waited = { ms: 0 };
   const pulse = new PulseSide(words, TIMING, () => waited.ms * 1000);
   return { words, command, pulse, waited, slot: command.slotOf(OTHER) };
 }
 
-test('a leader pulses in its term for as long as its command thread ticks, and maxStallMs longer', () => {
+test('a leader sends heartbeats in its term until maxStallMs after the last tick of its command thread', () => {
   const { command, pulse } = member();
   expect(pulse.beat(1000)).toBe(null);
   command.tick(1000, 0);
@@ -31,7 +31,7 @@ test('a leader pulses in its term for as long as its command thread ticks, and m
   expect(pulse.beat(6101)).not.toBe(null);
 });
 
-test('who does not lead sends no pulse', () => {
+test('a member that is not the leader sends no heartbeats', () => {
   const { command, pulse } = member();
   command.tick(1000, 0);
   command.publish(7, 'follows');
@@ -41,7 +41,7 @@ test('who does not lead sends no pulse', () => {
   expect(pulse.beat(1000)).toBe(null);
 });
 
-test('a follower answers the leader of its own term alone, and no vote may follow for an election timeout', () => {
+test('a follower acknowledges only heartbeats of its own term, and then cannot vote for an election timeout', () => {
   const { command, pulse } = member();
   command.tick(1000, 1000);
   command.publish(7, 'follows');
@@ -57,7 +57,7 @@ test('a follower answers the leader of its own term alone, and no vote may follo
   expect(command.beforeVote(8)).toBeLessThan(1402);
 });
 
-test('a leader, or a member that knows no leader, answers nobody', () => {
+test('a leader, or a member without a known leader, acknowledges no heartbeats', () => {
   const { command, pulse } = member();
   command.tick(1000, 1000);
   for (const standing of ['leads', 'leaving'] as const) {
@@ -66,7 +66,7 @@ test('a leader, or a member that knows no leader, answers nobody', () => {
   }
 });
 
-test('a follower stops answering when its core has heard nothing itself for a stall and an election timeout', () => {
+test('a follower stops acknowledging when its core has received nothing for maxStallMs plus an election timeout', () => {
   const { command, pulse } = member();
   command.tick(1000, 1000);
   command.publish(7, 'follows');
@@ -77,7 +77,7 @@ test('a follower stops answering when its core has heard nothing itself for a st
   expect(pulse.answers({ term: 7, sentUs: 1, busy: false }, 7020)).toBe(true);
 });
 
-test('what a command thread waits for a processor is no stall, up to four times maxStallMs in all', () => {
+test('waiting for a CPU does not count as a stall, up to a total of four times maxStallMs', () => {
   for (const standing of ['leads', 'follows'] as const) {
     const { command, pulse, waited } = member();
     const lives = (nowMs: number): boolean =>
@@ -100,7 +100,7 @@ test('what a command thread waits for a processor is no stall, up to four times 
   }
 });
 
-test('a follower bears with a leader that was busy until its core can be heard again', () => {
+test('a follower keeps acknowledging a recently busy leader until the core of the leader can send again', () => {
   const leader = member();
   const { command, pulse } = member();
   for (const each of [leader.command, command]) each.tick(1000, 1000);
@@ -120,7 +120,7 @@ test('a follower bears with a leader that was busy until its core can be heard a
   expect(pulse.answers({ ...during, busy: false }, 12_000)).toBe(false);
 });
 
-test('what is sent says whether the leader is busy, and an older member sees a time', () => {
+test('a heartbeat encodes the busy flag in a way that an older member reads as a valid time', () => {
   for (const busy of [true, false]) {
     const beat = { term: 7, sentUs: 123_456_789, busy };
     const bytes = encodeBeat(beat);
@@ -129,7 +129,7 @@ test('what is sent says whether the leader is busy, and an older member sees a t
   }
 });
 
-test('a leader learns which of its pulses of this term was answered last, by whom', () => {
+test('a leader records for each member the latest acknowledged heartbeat of the current term', () => {
   const { command, pulse, slot } = member();
   command.tick(1000, 0);
   command.publish(7, 'leads');
@@ -147,7 +147,7 @@ test('a leader learns which of its pulses of this term was answered last, by who
   expect(command.answeredSentMs(OTHER, 9)).toBe(0);
 });
 
-test('an answer to what was never sent is found out, and counts for nothing', () => {
+test('an acknowledgment of a heartbeat that was never sent is rejected', () => {
   const { command, pulse, slot } = member();
   command.tick(1000, 0);
   command.publish(7, 'leads');
@@ -157,26 +157,26 @@ test('an answer to what was never sent is found out, and counts for nothing', ()
   expect(command.answeredSentMs(OTHER, 7)).toBe(0);
 });
 
-test('a pulse thread that is started anew keeps the promise of the one before', () => {
+test('a restarted heartbeat thread keeps the promise of the previous thread', () => {
   const { words, command, pulse } = member();
   command.tick(5000, 5000);
   command.publish(7, 'follows');
   expect(pulse.answers({ term: 7, sentUs: 1, busy: false }, 5000)).toBe(true);
-  // its first pulse is one that the thread before it was about to answer
+  // The first heartbeat of the new thread is older than the last one that the previous thread acknowledged.
   const next = new PulseSide(words, TIMING, () => 0);
   expect(next.answers({ term: 7, sentUs: 1, busy: false }, 4900)).toBe(true);
   expect(command.beforeVote(8)).toBeGreaterThanOrEqual(5400);
   expect(command.heardMs(7)).toBe(5000);
 });
 
-test('a slot belongs to one member for life, and when there are none left it is said', () => {
+test('a member keeps its slot permanently, and slotOf returns -1 when no slot is free', () => {
   const { command, slot } = member();
   for (let id = 1; id < SLOTS; id++) expect(command.slotOf(`${id}`)).toBe(id);
   expect(command.slotOf('one more')).toBe(-1);
   expect(command.slotOf(OTHER)).toBe(slot);
 });
 
-test('the epoch is where performance.now() was 0', () => {
+test('the epoch is the time at which performance.now() was 0', () => {
   const epochNs = findEpochNs();
   for (let look = 0; look < 100; look++) {
     const before = performance.now();

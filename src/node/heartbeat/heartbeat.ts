@@ -1,9 +1,9 @@
 /**
- * The pulse as the command thread has it: starts the thread (`heartbeat-worker.ts`), tells it where the others are, and
- * is the member's port to what both share (`command-side.ts`).
+ * Manages the heartbeat thread from the command thread. It starts the thread (`heartbeat-worker.ts`), sends it the
+ * addresses of the other members, and gives the member access to the shared memory (`command-side.ts`).
  *
- * A thread that dies takes no promise with it, since promises lie in the cell: the member goes on with the
- * heartbeats of its core alone, says so, and starts another one.
+ * If the thread dies, its promises not to vote stay valid, because they are stored in the shared memory. The member
+ * logs the failure, relies on the heartbeats of its Raft core and starts a new thread.
  */
 import { type MessagePort, Worker } from 'node:worker_threads';
 import type { PeerIdentity } from '#node/net/hello.ts';
@@ -15,27 +15,27 @@ import type { PulseTiming } from './heartbeat-side.ts';
 export interface PulseThreadOptions {
   readonly self: PeerIdentity;
   readonly host: string;
-  /** 0: any free port. */
+  /** 0 selects any free port. */
   readonly port: number;
-  /** '': plaintext, for tests. */
+  /** An empty string disables TLS, for tests. */
   readonly tlsDir: string;
   readonly tlsReloadMs: number;
   /** A link on which nothing arrived for this long is closed. */
   readonly silenceMs: number;
   readonly timing: PulseTiming;
   readonly onNews: (news: PulseNews) => void;
-  /** Asked for each thread that is started: what else runs on it. Absent: nothing. */
+  /** Called at each thread start. Returns another program to run on the thread, if there is one. */
   readonly guest?: () => PulseGuest;
 }
 
-/** Something that needs a thread that is never busy, too: its program exports `run(data, port)`. */
+/** Another program that needs a responsive thread and runs on the heartbeat thread. It exports `run(data, port)`. */
 export interface PulseGuest {
   readonly program: string;
   readonly data: unknown;
   readonly port: MessagePort;
 }
 
-/** Where the pulse of a member of the shard is. */
+/** The address of the heartbeat thread of another member of the shard. */
 export interface PulseTarget {
   readonly memberId: string;
   readonly name: string;
@@ -45,42 +45,42 @@ export interface PulseTarget {
   readonly port: number;
 }
 
-/** What the thread is started with. */
+/** The startup data of the heartbeat thread. */
 export interface PulseWorkerData extends Omit<PulseThreadOptions, 'guest' | 'onNews'> {
   readonly guest: PulseGuest | null;
   readonly cell: SharedArrayBuffer;
-  /** Zero of the command thread's monotonic clock, by `process.hrtime`. */
+  /** The origin of the command thread's monotonic clock, as a `process.hrtime` value. */
   readonly epochNs: bigint;
 }
 
-/** All others of the shard. */
+/** All other members of the shard. */
 export type PulseMembers = readonly (PulseTarget & { readonly slot: number })[];
 
-/** From the command thread to the thread; `leads`: the member does so from now on. */
+/** A message from the command thread to the heartbeat thread. `leads` means that the member has become leader. */
 export type PulseOrder = PulseMembers | 'leads';
 
-/** From the thread. */
+/** A message from the heartbeat thread to the command thread. */
 export type WorkerNews =
   | { readonly what: 'failed'; readonly reason: string; readonly code: string }
   | PulseNews;
 
-/** For the log. */
+/** An event of the heartbeat thread, for logging. */
 export type PulseNews =
   | { readonly what: 'listening'; readonly port: number }
   | { readonly what: 'up'; readonly memberId: string; readonly name: string }
   | { readonly what: 'down'; readonly memberId: string; readonly reason: string }
   | { readonly what: 'refused'; readonly address: string; readonly reason: string }
   | { readonly what: 'certificates'; readonly reason: string }
-  /** There is no pulse until the next `listening`. */
+  /** The thread has died. It sends and acknowledges nothing until the next `listening`. */
   | { readonly what: 'died'; readonly reason: string }
-  /** More memberIds than the cell has room for came in the life of this process. */
+  /** This process has seen more memberIds than the cell has slots. */
   | { readonly what: 'left out'; readonly memberId: string };
 
-/** Between the end of a thread and the start of the next. */
+/** The delay before a dead thread is restarted. */
 const RESTART_MS = 1000;
 
 export class PulseThread {
-  /** The member's port. */
+  /** The member's access to the shared memory. */
   readonly command: CommandSide;
   readonly #options: PulseThreadOptions;
   readonly #cell = new SharedArrayBuffer(CELL_BYTES);
@@ -99,7 +99,7 @@ export class PulseThread {
     this.command = new CommandSide(new SharedWords(this.#cell), () => this.#order('leads'));
   }
 
-  /** Starts the thread; resolves with its port. Rejects with the system's error (`EADDRINUSE`…). */
+  /** Starts the thread and resolves with its TCP port. Rejects with the system error, such as `EADDRINUSE`. */
   async start(): Promise<number> {
     try {
       this.#port = await this.#run();
@@ -110,7 +110,7 @@ export class PulseThread {
     return this.#port;
   }
 
-  /** Replaces the members that have a pulse; this member is not among them. */
+  /** Replaces the list of members that have a heartbeat thread. The list excludes this member. */
   setMembers(targets: readonly PulseTarget[]): void {
     const members = targets.map((target) => ({
       ...target,
@@ -123,7 +123,7 @@ export class PulseThread {
     this.#order(this.#members);
   }
 
-  /** Names of the members that have a pulse, and whether it is connected: for metrics. */
+  /** Returns the link state (1 if connected) by name for each member with a heartbeat thread, for metrics. */
   linkStates(): Record<string, number> {
     const states: Record<string, number> = {};
     for (const { name, memberId } of this.#members)
@@ -131,7 +131,7 @@ export class PulseThread {
     return states;
   }
 
-  /** Ends the thread; no news follows. */
+  /** Stops the thread. No further events are reported. */
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#restart !== null) clearTimeout(this.#restart);
@@ -158,7 +158,7 @@ export class PulseThread {
     this.#worker = worker;
     this.#order(this.#members);
     return new Promise((resolve, reject) => {
-      let reason = 'it has ended';
+      let reason = 'the heartbeat thread exited';
       worker.on('message', (news: WorkerNews) => {
         if (this.#closed) return;
         if (news.what === 'listening') resolve(news.port);
@@ -195,7 +195,7 @@ export class PulseThread {
     if (this.#closed) return;
     this.#tell({ what: 'died', reason });
     this.#restart = setTimeout(() => {
-      // what is wrong with it is told when it ends again
+      // A failure is reported by the exit handler.
       this.#run().catch(() => undefined);
     }, RESTART_MS);
   }

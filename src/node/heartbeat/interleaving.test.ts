@@ -1,6 +1,6 @@
 /**
- * The safety of the pulse, tried out: a command thread that votes against a pulse thread that promises, in every
- * order of their accesses to the cell, with the code that really runs.
+ * Checks that a member never both votes and promises not to vote. It runs the production code of the command thread and
+ * the heartbeat thread in every interleaving of their shared-memory accesses.
  */
 import { expect, test } from 'vitest';
 import { readStamp, SLOTS, slotWord, STATE, type Words, writeStamp } from './cell.ts';
@@ -18,7 +18,7 @@ function follower(words: Words): CommandSide {
   return side;
 }
 
-/** What the Raft core does with a vote request of term 6, and the member with what comes of it. */
+/** Handles a vote request for term 6 as the Raft core does, and publishes the result as the member does. */
 function vote(side: CommandSide): boolean {
   const granted = NOW_MS >= side.beforeVote(6);
   if (granted) side.publish(6, 'leaving');
@@ -39,18 +39,18 @@ const answerer = (times: number): Thread<PulseSide, number> => ({
   },
 });
 
-test('R6: never is both a vote given and a pulse of the term before answered', () => {
+test('R6: a member never both grants a vote and acknowledges a heartbeat of the previous term', () => {
   const outcomes = new Set<string>();
   const orders = interleave(follower, voter, answerer(2), (granted, answered) => {
     outcomes.add(`${granted} ${answered}`);
     expect(granted && answered > 0).toBe(false);
   });
   expect(orders).toBeGreaterThan(50);
-  // none, one or both pulses, and no vote; or a vote; or, unluckily, neither
+  // Either no vote with zero, one or two acknowledgments, or a vote with none.
   expect([...outcomes].sort()).toEqual(['false 0', 'false 1', 'false 2', 'true 0']);
 });
 
-test('R6: a pre-vote, after which the old term is followed on, leaves no gap for a vote', () => {
+test('R6: returning to the old term after a pre-vote does not allow both a vote and an acknowledgment', () => {
   const outcomes = new Set<string>();
   const twice: Thread<CommandSide, boolean> = {
     make: follower,
@@ -67,7 +67,7 @@ test('R6: a pre-vote, after which the old term is followed on, leaves no gap for
   expect([...outcomes].sort()).toEqual(['false 0', 'false 1', 'true 0']);
 });
 
-/** Memory in which the state looks for ever as when it was first read. */
+/** Faulty memory that always returns the first value read from STATE. */
 class Credulous implements Words {
   readonly #words: Words;
   #state: bigint | null = null;
@@ -87,7 +87,7 @@ class Credulous implements Words {
   }
 }
 
-test('without the second look at the state both could happen, and this test would see it', () => {
+test('the test detects the race if the second read of STATE is disabled', () => {
   let both = 0;
   const credulous: Thread<PulseSide, boolean> = {
     make: (words) => new PulseSide(new Credulous(words), TIMING, () => 0),
@@ -99,7 +99,7 @@ test('without the second look at the state both could happen, and this test woul
   expect(both).toBeGreaterThan(0);
 });
 
-test('a stamp that is read while it is written gives its own term or nothing', () => {
+test('a stamp that is read during a write returns the time of the requested term or 0', () => {
   const word = slotWord(SLOTS - 1);
   const seen = new Set<number>();
   const writer: Thread<Words, null> = {

@@ -1,22 +1,23 @@
 /**
- * A pulse, and the answer to it, on a link: `[term u53][send time in µs u53]`, always of this size. The highest bit of
- * the time says that the sender is busy; members of an older version send it back as it came.
+ * Encodes the heartbeats and acknowledgments that heartbeat threads exchange. Both have the fixed layout `[term
+ * u53][send time in µs u53]`. The highest bit of the time is the sender's busy flag; members of an older version echo
+ * it unchanged.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Beat } from './heartbeat-side.ts';
 
 export const BEAT_BYTES = 16;
 
-/** Frame types on pulse links. */
+/** Frame types on heartbeat links. */
 export const FRAME_PULSE = 1;
 export const FRAME_ANSWER = 2;
 
-/** No process lives so many microseconds. */
+/** The busy flag. No process runs for this many microseconds. */
 const BUSY = 2 ** 52;
 
 const writer = new ByteWriter(BEAT_BYTES);
 
-/** Valid until the next call. */
+/** The returned bytes are valid until the next call. */
 export function encodeBeat({ term, sentUs, busy }: Beat): Uint8Array {
   writer.clear();
   writer.uint53(term);
@@ -24,7 +25,7 @@ export function encodeBeat({ term, sentUs, busy }: Beat): Uint8Array {
   return writer.written;
 }
 
-/** null for what {@link encodeBeat} has not written. */
+/** Returns null if the bytes are not a valid output of {@link encodeBeat}. */
 export function decodeBeat(bytes: Uint8Array): Beat | null {
   if (bytes.length !== BEAT_BYTES) return null;
   const reader = new ByteReader(bytes);

@@ -1,26 +1,26 @@
 /**
- * Is the command thread busy, or stuck? A thread that waits for a processor on a loaded machine is no worse than the
- * machine, so that time does not count. How long it has been silent in all counts too, up to a limit: who gets next
- * to no processor serves nobody.
+ * Decides whether a command thread that has stopped ticking is busy or stuck. Time spent waiting for a CPU does not
+ * count as a stall, because it reflects the load on the machine. The total time without a tick is also limited, because
+ * a thread that gets almost no CPU cannot serve clients.
  */
 import { TICK, type Words } from './cell.ts';
 
-/** How often `maxStallMs` a thread may be silent in all, waiting included. */
+/** The limit on the total time without a tick, including CPU waits, as a multiple of `maxStallMs`. */
 export const LONGEST_STALLS = 4;
 
 /**
- * How long the command thread has been ready to run without a processor since it began, in microseconds. Always 0
- * where the system does not tell.
+ * Returns the total time in microseconds that the command thread has been runnable but waiting for a CPU. Always 0 if
+ * the operating system does not report it.
  */
 export type ProcessorWait = () => number;
 
 export class Stall {
   readonly #words: Words;
   readonly #maxUs: number;
-  /** A turn that lasts longer is looked at: a member at rest is silent for nearly as long. */
+  /** Only longer gaps between ticks are examined. An idle member has gaps of almost this length. */
   readonly #briefUs: number;
   readonly #waitedUs: ProcessorWait;
-  /** The tick after which it is silent, and what it had waited by the first look at that. */
+  /** The last tick before the current gap, and the total CPU wait when that gap was first examined. */
   #tickUs = 0;
   #waitedBeforeUs = 0;
 
@@ -31,7 +31,7 @@ export class Stall {
     this.#waitedUs = waitedUs;
   }
 
-  /** To be asked with every pulse: what the thread waited before the first look at a turn counts as its own. */
+  /** Call for every heartbeat: CPU waits before a gap is first examined count as stall time. */
   isStuck(nowUs: number): boolean {
     const silentUs = this.silentUs(nowUs);
     if (silentUs <= this.#briefUs) return false;
@@ -45,7 +45,7 @@ export class Stall {
     return silentUs - (this.#waitedUs() - this.#waitedBeforeUs) > this.#maxUs;
   }
 
-  /** For how long the command thread has not ticked. */
+  /** Returns the time since the command thread's last tick. */
   silentUs(nowUs: number): number {
     return nowUs - Number(this.#words.load(TICK));
   }

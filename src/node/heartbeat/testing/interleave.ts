@@ -1,11 +1,11 @@
 /**
- * Runs the real code of two threads in every order of their atomic steps. A thread cannot be stopped in the middle
- * of a function, so a step is taken by running it anew: what it read before comes from a record, the next access
- * goes to memory, and at the one after that it is thrown out.
+ * Runs the production code of two threads in every interleaving of their atomic memory accesses. A function cannot be
+ * suspended midway, so each step reruns it from the start: earlier accesses are replayed from a record, the next access
+ * goes to memory, and the one after that throws to abort the run.
  */
 import type { Words } from '#node/heartbeat/cell.ts';
 
-/** One thread: `act` runs on what `make` built before the other thread existed. */
+/** One thread. `make` builds its state before the other thread exists, and `act` runs on that state. */
 export interface Thread<S, T> {
   readonly make: (words: Words) => S;
   readonly act: (made: S) => T;
@@ -33,7 +33,7 @@ class Memory implements Words {
   }
 }
 
-/** Memory as a thread sees it that has taken `record.length` steps and takes one more. */
+/** Memory for a thread that replays `record.length` accesses and then performs one more. */
 class Replay implements Words {
   readonly record: bigint[];
   readonly #memory: Memory;
@@ -69,7 +69,7 @@ class Replay implements Words {
 
 type Progress<T> = { readonly record: readonly bigint[] } | { readonly result: T };
 
-/** Words that are one memory while a thread is made and another one while it acts. */
+/** Forwards to one memory during `make` and to another during `act`. */
 class Switch implements Words {
   target: Words;
 
@@ -104,7 +104,7 @@ function step<S, T>(
   }
 }
 
-/** Calls `seen` with the two results of every order; returns how many orders there are. */
+/** Calls `seen` with both results of every interleaving, and returns the number of interleavings. */
 export function interleave<A, B, X, Y>(
   setUp: (words: Words) => void,
   a: Thread<A, X>,
