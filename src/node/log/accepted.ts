@@ -1,16 +1,16 @@
 /**
- * The log as it will be once everything handed to it is durable. Each request is checked against that:
- * a hole in the log, a falling term, would be our own bug, and has to be met before it is on disk.
+ * Tracks the state that the log will have once all accepted write requests are durable, and validates each new request
+ * against it. An index gap or a decreasing term is a bug and must be caught before it reaches the disk.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { LogIndex } from './log-index.ts';
 import { TermRuns } from './term-runs.ts';
 
-/** What a request drops from the end of the log. */
+/** Describes the entries that a request removes from the end of the log. */
 export interface Truncation {
   readonly from: number;
-  /** Term of the entry before it. */
+  /** The term of the entry before `from`. */
   readonly termBefore: number;
 }
 
@@ -21,7 +21,10 @@ export class AcceptedLog {
   #lastTerm: number;
   #terms: TermRuns;
 
-  /** @param term the newest of the hard state, @param index what is on disk */
+  /**
+   * @param term the term of the latest hard state
+   * @param index the index of the log on disk
+   */
   constructor(term: number, index: LogIndex) {
     this.#term = term;
     this.#firstIndex = index.firstIndex;
@@ -31,15 +34,18 @@ export class AcceptedLog {
     for (const run of index.terms.runs) this.#terms.append(run.from, run.term);
   }
 
-  /** Takes in a request; returns what it drops from the end of the log, or null when it drops nothing. */
+  /** Validates and records a request. Returns its truncation, or null if it removes no entries. */
   accept(request: Persist, maxPayloadBytes: number): Truncation | null {
     const { hardState, restart, truncateFrom, entries } = request;
     if (hardState !== null) {
-      invariant(hardState.term >= this.#term, 'the term never falls');
+      invariant(hardState.term >= this.#term, 'the term must not decrease');
       this.#term = hardState.term;
     }
     if (restart !== null) {
-      invariant(restart.term <= this.#term, 'a snapshot is not newer than the hard state');
+      invariant(
+        restart.term <= this.#term,
+        'the term of a snapshot must not exceed the hard state term',
+      );
       this.#terms = new TermRuns(restart.term);
       this.#firstIndex = restart.index + 1;
       this.#lastIndex = restart.index;
@@ -47,17 +53,23 @@ export class AcceptedLog {
     }
     let truncation: Truncation | null = null;
     if (truncateFrom !== null && truncateFrom <= this.#lastIndex) {
-      invariant(truncateFrom >= this.#firstIndex, 'the dropped head is not truncated');
+      invariant(
+        truncateFrom >= this.#firstIndex,
+        'a truncation must not start before the first log index',
+      );
       truncation = { from: truncateFrom, termBefore: this.#terms.termAt(truncateFrom - 1) };
       this.#terms.truncate(truncation.from, truncation.termBefore);
       this.#lastIndex = truncateFrom - 1;
       this.#lastTerm = truncation.termBefore;
     }
     for (const entry of entries) {
-      invariant(entry.index === this.#lastIndex + 1, 'entries follow the log without a gap');
-      invariant(entry.term >= this.#lastTerm, 'terms never fall along the log');
-      invariant(entry.term <= this.#term, 'an entry is not newer than the hard state');
-      invariant(entry.payload.length <= maxPayloadBytes, 'an entry fits a segment');
+      invariant(entry.index === this.#lastIndex + 1, 'entries must follow the log without a gap');
+      invariant(entry.term >= this.#lastTerm, 'entry terms must not decrease');
+      invariant(
+        entry.term <= this.#term,
+        'the term of an entry must not exceed the hard state term',
+      );
+      invariant(entry.payload.length <= maxPayloadBytes, 'an entry must fit in a segment');
       this.#terms.append(entry.index, entry.term);
       this.#lastIndex = entry.index;
       this.#lastTerm = entry.term;
@@ -67,7 +79,7 @@ export class AcceptedLog {
 
   /** Forgets entries below `firstIndex`. */
   dropBefore(firstIndex: number): void {
-    // a restart that is not durable yet is ahead of what is on disk
+    // After a restart record that is not durable yet, the accepted log starts later than the log on disk.
     if (firstIndex <= this.#firstIndex) return;
     this.#firstIndex = firstIndex;
     this.#terms.dropBefore(firstIndex, this.#lastIndex);

@@ -1,11 +1,11 @@
 /**
- * The checksum of segments and hard state: CRC-32 as in zlib (polynomial 0x04C11DB7, reflected). Not
- * CRC-32C: Node has this one in native code, several times as fast as tables in
- * JavaScript, and every byte of the log passes through it on every member.
+ * The checksum of log segments and the hard state: CRC-32 as in zlib (polynomial 0x04C11DB7, reflected). It is used
+ * instead of CRC-32C because Node implements it natively, several times as fast as JavaScript tables, and every member
+ * checksums every byte of the log.
  */
 import { crc32 } from 'node:zlib';
 
-/** The CRC-32 of bytes[start, end), continued from `seed` (the CRC of what came before, 0 at first). */
+/** Returns the CRC-32 of bytes[start, end). `seed` is the CRC of the preceding bytes, or 0 at the start. */
 export function checksum(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   return crc32(bytes.subarray(start, end), seed);
 }

@@ -1,10 +1,10 @@
 /**
- * Encryption at rest: AES-256-GCM with a key of its own for every file (FORMAT.md §10).
+ * Implements encryption at rest: AES-256-GCM with a separate key for each file (FORMAT.md §10).
  *
- * The key of a file is derived (HKDF-SHA-256) from a key of the key file and 32 random bytes in the file's
- * header. Within a file the nonce is the offset at which the bytes are written, and nothing is ever written twice
- * at one offset of one file: after a crash the log goes on in a new file, and a segment that is used again gets new
- * random bytes first. So no nonce is used twice under one key, whatever is lost or restored.
+ * A file's key is derived with HKDF-SHA-256 from a key in the key file and a 32-byte random salt in the file's header.
+ * The nonce is the file offset at which the bytes are written. No offset of a file is written twice: after a crash the
+ * log continues in a new file, and a recycled segment first gets a new salt. A nonce is therefore never reused with the
+ * same key, even if data is lost or restored.
  */
 import {
   createCipheriv,
@@ -24,14 +24,14 @@ export const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const INFO = 'holdfast file';
 
-/** Where a file's header says how the file is protected; the same in segments and snapshots. */
+/** Offsets of the encryption fields in a file header, the same for segments and snapshots. */
 const CIPHER_AT = 64;
 const ID_LENGTH_AT = 65;
 const KEY_SALT_AT = 80;
 const ID_AT = KEY_SALT_AT + KEY_SALT_BYTES;
 const HEADER_BYTES = 4096;
 const HEADER_TAG_AT = HEADER_BYTES - TAG_BYTES;
-/** What the header's own checksum does not cover, neither does its tag. */
+/** The header's tag starts at the same offset as its checksum coverage. */
 const HEADER_CHECKED_AT = 16;
 const AES_256_GCM = 1;
 const NOTHING = new Uint8Array(0);
@@ -42,11 +42,11 @@ export interface Key {
   readonly secret: KeyObject;
 }
 
-/** The keys of a member: the first encrypts what is written from now on, all of them read. */
+/** The encryption keys of a member. The first key encrypts new files; all keys can decrypt. */
 export class KeyRing {
   #keys: readonly Key[];
 
-  /** @param keys none: what is written is plaintext */
+  /** @param keys if empty, files are written in plaintext */
   constructor(keys: readonly Key[]) {
     this.#keys = keys;
   }
@@ -61,9 +61,9 @@ export class KeyRing {
   }
 
   /**
-   * From now on the first of `keys` encrypts new files. Those that are not among them any more are kept for reading:
-   * files may name them. Throws {@link KeyChangedError}, and changes nothing, when an id stands for another key than
-   * before.
+   * Makes the first of `keys` the key for new files. Previous keys that are not in `keys` are kept for decryption,
+   * because existing files may use them. Throws {@link KeyChangedError}, and changes nothing, if a known id now has a
+   * different key.
    */
   rotate(keys: readonly Key[]): void {
     const kept = this.#keys.filter((known) => {
@@ -75,14 +75,15 @@ export class KeyRing {
     this.#keys = [...keys, ...kept];
   }
 
-  /** For a new file; null: it is plaintext. */
+  /** Returns the cipher for a new file, or null if encryption is off. */
   newCipher(): FileCipher | null {
     return this.encrypts ? new FileCipher(this.#keys[0], randomBytes(KEY_SALT_BYTES)) : null;
   }
 
   /**
-   * What reads the file with this header (its checksum is right); null when it is plaintext. Throws
-   * {@link KeyMissingError}, or {@link KeyWrongError} when the key has the right id and is another one.
+   * Returns the cipher for the file with this header, or null if the file is plaintext. The header's checksum must
+   * already be verified. Throws {@link KeyMissingError}, or {@link KeyWrongError} if the key with that id is not the
+   * one that encrypted the file.
    */
   cipherOf(header: Uint8Array, file: string): FileCipher | null {
     if (header[CIPHER_AT] !== AES_256_GCM) return null;
@@ -99,7 +100,7 @@ export class KeyRing {
 
 export const NO_KEYS = new KeyRing([]);
 
-/** Whether a file's header says that the file is encrypted. */
+/** Returns whether a file header marks the file as encrypted. */
 export function saysEncrypted(header: Uint8Array): boolean {
   return header[CIPHER_AT] === AES_256_GCM;
 }
@@ -118,7 +119,7 @@ export class FileCipher {
     this.#secret = createSecretKey(new Uint8Array(derived));
   }
 
-  /** Notes key and salt in the header of the file, all else of which is there but for its checksum. */
+  /** Writes the key id, salt and tag into the file header. All other fields except the checksum must be set. */
   describe(header: Uint8Array): void {
     const id = utf8(this.#keyId);
     header[CIPHER_AT] = AES_256_GCM;
@@ -130,8 +131,9 @@ export class FileCipher {
   }
 
   /**
-   * Encrypts `plain` into `sealed`, of the same length and maybe the same bytes; `tag` gets what proves it, and
-   * `known`, which stays readable, unchanged. `offset` is where in the file they are: used once.
+   * Encrypts `plain` into `sealed`, which has the same length and may be the same array. `tag` receives the
+   * authentication tag, which also covers the unencrypted associated data `known`. `offset` is the position in the file
+   * and serves as the nonce, so each value may be used only once.
    */
   seal(
     offset: number,
@@ -147,7 +149,7 @@ export class FileCipher {
     tag.set(cipher.getAuthTag());
   }
 
-  /** The bytes that were given to {@link seal} at `offset`, or null when anything was changed since. */
+  /** Decrypts bytes that {@link seal} encrypted at `offset`. Returns null if authentication fails. */
   open(offset: number, known: Uint8Array, sealed: Uint8Array, tag: Uint8Array): Uint8Array | null {
     const options = { authTagLength: TAG_BYTES };
     const cipher = createDecipheriv(CIPHER, this.#secret, this.#nonceOf(offset), options);

@@ -1,9 +1,8 @@
 /**
- * Random crashes: log and snapshot files on a simulated disk take random requests; the head of the log is
- * dropped behind snapshots, fetched snapshots replace the log, the disk is full now and then; at a random
- * moment the process is killed or the power fails. The log that is then opened must be what some
- * prefix of the requests makes, and that prefix holds every request that was reported durable. Then it goes on from
- * there.
+ * Randomized crash test for the log and the snapshot files on a simulated disk. It issues random requests, compacts the
+ * log after snapshots, replaces the log with fetched snapshots and sometimes fills the disk. At a random moment it
+ * kills the process or cuts the power. The recovered log must equal the result of a prefix of the requests, and that
+ * prefix must include every request reported as durable. The test then continues from the recovered log.
  */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
@@ -34,7 +33,7 @@ import { SimulatedDisk, systemError } from './testing/simulated-disk.ts';
 const SEGMENT_BYTES = 64 * 1024;
 const LARGE_BYTES = 1 << 30;
 
-/** How often things happened that the test is about. */
+/** Counts of the scenarios that the test must cover. */
 const counts = {
   crashes: 0,
   failedOpenings: 0,
@@ -59,9 +58,9 @@ class Life {
   #durable = 0;
   /** Entries below this may be gone. */
   #dropped = 1;
-  /** A snapshot of another member is on its way: the log takes nothing until it is there. */
+  /** A snapshot is being fetched from another member. The log gets no requests until it arrives. */
   #fetching = false;
-  /** The disk has failed once, or is about to; the log has noticed. */
+  /** Whether a one-time disk fault has been injected, and whether the log has reported it. */
   #faulty = false;
   #failed = false;
   readonly #keyLines: string[] = [];
@@ -71,7 +70,7 @@ class Life {
     this.#random = random;
   }
 
-  /** Opens the log; now and then the power fails, the process is killed, or the disk is full, in the middle of it. */
+  /** Opens the log. Sometimes the power fails, the process is killed or the disk fills up during recovery. */
   open(): void {
     if (this.#random.chance(0.3)) this.disk.syncsLeft = this.#random.below(12);
     if (this.#random.chance(0.1)) this.#fill();
@@ -89,7 +88,7 @@ class Life {
     }
   }
 
-  /** Encryption is turned on one day, and then the key changes now and then. */
+  /** Enables encryption at a random point, and then rotates the key occasionally. */
   #keys(): KeyRing {
     if (this.#random.chance(0.2)) {
       const digits = this.#random.uint32().toString(16).padStart(8, '0');
@@ -141,7 +140,7 @@ class Life {
     this.#failed = false;
   }
 
-  /** One random thing: a request, a step of the disk, the idle mark, a snapshot. */
+  /** Performs one random action, such as a request, a disk step, an idle sync mark or a snapshot. */
   async act(): Promise<void> {
     const { log } = this;
     const what = this.#random.below(100);
@@ -158,7 +157,7 @@ class Life {
     this.maxSegments = Math.max(this.maxSegments, log.statistics.segments);
   }
 
-  /** One of the next operations of the disk fails, once. */
+  /** Makes one of the next disk operations fail. */
   #fail(): void {
     this.#faulty = true;
     let count = this.#random.below(10);
@@ -169,7 +168,7 @@ class Life {
     };
   }
 
-  /** From now on the disk has little room. */
+  /** Shrinks the disk so that little free space remains. */
   #fill(): void {
     counts.full++;
     const { disk } = this;
@@ -180,7 +179,7 @@ class Life {
     counts.crashes++;
     counts.recycled += this.log.statistics.recycledSegments;
     const next = this.#successor();
-    // the old process is gone; its log only has to let go of its timers
+    // The old process is dead. Its log is closed only to release its timers.
     this.disk.die();
     await this.log.close();
     await this.#snapshots?.close();
@@ -242,7 +241,7 @@ class Life {
     return entries;
   }
 
-  /** A snapshot of this member: of a committed entry, which need not be durable here. */
+  /** Creates a local snapshot at a committed entry, which need not be durable on this member. */
   #snapshot(): void {
     const model = this.#accepted;
     const newest = this.#snapshots?.files.at(-1)?.index ?? 0;
@@ -252,7 +251,7 @@ class Life {
     this.#publish({ index, term: termAt(model, index) }, () => {});
   }
 
-  /** A snapshot of another member: beyond the log, or of an entry that the log has from a lost leader. */
+  /** Installs another member's snapshot, either beyond the log or at an index where the log has a conflicting entry. */
   #fetch(): void {
     if (this.#fetching) return;
     this.#fetching = true;
@@ -290,7 +289,7 @@ class Life {
     });
   }
 
-  /** The recovered log is the model after k whole requests and part of the next one, k >= durable. */
+  /** Checks that the recovered log equals the model after k complete requests and part of the next, k >= durable. */
   #check(log: Log, recovered: RecoveredLog, snapshots: SnapshotDirectory): void {
     const { firstIndex, lastIndex, hardState } = recovered;
     const found: Entry[] = [];
@@ -318,13 +317,13 @@ class Life {
     assert.ok(states.some((s) => s.term === hardState.term && s.vote === hardState.vote));
     assert.ok(hardState.term >= promised.term);
     assert.ok(hardState.commit <= lastIndex);
-    // what is said to be committed is what no later request changes
+    // No later request may change an entry that the commit hint covers.
     const final = opened(this.#accepted, newest);
     for (const { index, term } of found) {
       if (index <= hardState.commit)
         assert.ok(index <= final.base.index || termAt(final, index) === term);
     }
-    // only what is committed is in a snapshot, whether or not the hint of it got to the disk
+    // A snapshot contains only committed entries, even if the commit hint did not reach the disk.
     const commit = Math.max(hardState.commit, newest?.index ?? 0);
     this.#model = { ...match, hardState: { ...hardState, commit } };
   }
@@ -336,7 +335,7 @@ function settle(): Promise<void> {
 
 const SEEDS = Number(process.env.LOG_CRASH_SEEDS ?? 6);
 
-test('after any crash the log holds what was reported durable, and nothing that was not asked for', async () => {
+test('after any crash the log holds every write reported as durable, and only requested writes', async () => {
   let maxSegments = 0;
   const firstSeed = Number(process.env.LOG_CRASH_SEED ?? Date.now() % 1_000_000);
   for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
@@ -357,7 +356,7 @@ test('after any crash the log holds what was reported durable, and nothing that 
     maxSegments = Math.max(maxSegments, life.maxSegments);
   }
   expect(counts.crashes).toBe(SEEDS * 17);
-  // the test tests something: there were torn writes, logs of several segments, and all the rest
+  // Check coverage: torn writes, logs of several segments and all other scenarios occurred.
   const seen = { ...counts, maxSegments: maxSegments - 1 };
   const missing = Object.entries(seen).filter(([, count]) => count === 0 && SEEDS >= 6);
   expect(missing).toEqual([]);

@@ -46,7 +46,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Appends entries [from, to] of `term`, a request and a batch each. */
+/** Appends entries [from, to] of `term`, each in its own request and batch. */
 async function append(log: Log, from: number, to: number, term = 1): Promise<void> {
   for (let index = from; index <= to; index++) {
     const hardState = { term, vote: '', commit: 0 };
@@ -62,7 +62,7 @@ function segmentsOf(disk: SimulatedDisk): string[] {
     .sort();
 }
 
-test('whole segments below the index go, what is left is read back, also after opening again', async () => {
+test('dropBefore removes entire segments below the index, and the rest is readable, also after reopening', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 14, 1);
@@ -90,7 +90,7 @@ test('whole segments below the index go, what is left is read back, also after o
   expect(again.log.read(firstIndex, 31, 1e6)).toEqual(rest);
 });
 
-test('the segment that is appended to stays, also when no entry in it is needed', async () => {
+test('the active segment is kept even if none of its entries is needed', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 14, 3);
@@ -107,7 +107,7 @@ test('the segment that is appended to stays, also when no entry in it is needed'
   });
 });
 
-test('first index and terms are the same after opening again, whatever was truncated and dropped', async () => {
+test('the first index and the terms survive reopening after any truncations and drops', async () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Prng(seed);
     const disk = new SimulatedDisk();
@@ -143,20 +143,20 @@ test('first index and terms are the same after opening again, whatever was trunc
     const { log: second, recovered } = open(disk);
     expect(recovered, `seed ${seed}`).toMatchObject({ firstIndex, lastIndex: last });
     expect(second.read(firstIndex, last + 1, 1e9), `seed ${seed}`).toEqual(entries);
-    // and a third opening reads what the second has copied
+    // The third open reads the tail that the second open copied.
     await second.close();
     const third = open(disk).recovered;
     expect(third, `seed ${seed}`).toEqual(recovered);
   }
 });
 
-test('a truncation below the first batch that is left tells the term before it', async () => {
+test('a truncation below the oldest remaining batch supplies the preceding term', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 4, 1);
   await append(log, 5, 14, 2);
   const hardState = { term: 3, vote: '', commit: 0 };
-  // entries 5 and above are of no use in any segment; 4 is the last of those that stay
+  // Entries from 5 on are obsolete in every segment. Entry 4 is the last valid one.
   log.persist(request(15, [], { truncateFrom: 5, hardState }));
   await settle();
   log.dropBefore(5);
@@ -171,7 +171,7 @@ test('a truncation below the first batch that is left tells the term before it',
   });
 });
 
-test('segments leave one by one, oldest first, so that a power cut at any step leaves no gap', async () => {
+test('segments are removed one at a time, oldest first, so a power cut at any step leaves no gap', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 30);
@@ -195,7 +195,7 @@ test('segments leave one by one, oldest first, so that a power cut at any step l
   expect(found.size).toBe(segments);
 });
 
-test('a dropped segment becomes the next one without being filled, and its old batches never count', async () => {
+test('a dropped segment is recycled without zero-filling, and its old batches are ignored', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 12);
@@ -213,19 +213,19 @@ test('a dropped segment becomes the next one without being filled, and its old b
     await settle();
     const expected = [];
     for (let index = log.firstIndex; index <= last; index++) expected.push(entry(index));
-    // what a crash at this moment leaves: a tail full of old batches behind the end of the log
+    // A crash at this point leaves a tail segment with old batches after the end of the log.
     const { recovered, log: other } = open(disk.clone());
     expect(recovered).toMatchObject({ firstIndex: log.firstIndex, lastIndex: last, cutBytes: 0 });
     expect(other.read(log.firstIndex, last + 1, 1e9)).toEqual(expected);
   }
   expect(log.statistics.recycledSegments).toBeGreaterThan(8);
-  // a header for each segment that was used again, and a filled one at the start
+  // Expect one header write for each recycled segment, and one zero-filled segment at the start.
   expect(operations.filter((name) => name === 'write').length).toBeLessThan(20);
   expect(segmentsOf(disk).length).toBeLessThanOrEqual(6);
   await log.close();
 });
 
-test('a torn batch in a recycled segment is cut, and a damaged one below a mark is corruption', async () => {
+test('in a recycled segment, a torn batch is truncated and a damaged batch below a sync mark is corruption', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   await append(log, 1, 24);
@@ -252,17 +252,20 @@ test.each([
   { segments: 20, waiting: 2 },
   { segments: 80, waiting: 5 },
   { segments: 1000, waiting: 8 },
-])('on a disk for $segments segments $waiting dropped ones wait', async ({ segments, waiting }) => {
-  const disk = new SimulatedDisk();
-  disk.capacityBytes = segments * SEGMENT_BYTES;
-  const { log } = open(disk);
-  await append(log, 1, 70);
-  log.dropBefore(70);
-  await settle();
-  expect(segmentsOf(disk).filter((name) => name.startsWith('spare'))).toHaveLength(waiting);
-});
+])(
+  'a disk with capacity for $segments segments keeps $waiting spare segments',
+  async ({ segments, waiting }) => {
+    const disk = new SimulatedDisk();
+    disk.capacityBytes = segments * SEGMENT_BYTES;
+    const { log } = open(disk);
+    await append(log, 1, 70);
+    log.dropBefore(70);
+    await settle();
+    expect(segmentsOf(disk).filter((name) => name.startsWith('spare'))).toHaveLength(waiting);
+  },
+);
 
-test('dropped segments are used again after opening, too; one of another length is removed', async () => {
+test('spare segments are reused after reopening, unless their size differs', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 32 * SEGMENT_BYTES;
   const { log } = open(disk);
@@ -281,7 +284,7 @@ test('dropped segments are used again after opening, too; one of another length 
   expect(spares(other)).toEqual([]);
 });
 
-test('dropping segments on a full disk makes room, and nothing is kept that could be given back', async () => {
+test('dropping segments on a full disk frees space instead of keeping spares', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 6 * SEGMENT_BYTES;
   const { log, persisted, failures } = open(disk);
@@ -300,7 +303,7 @@ test('dropping segments on a full disk makes room, and nothing is kept that coul
   await log.close();
 });
 
-test('a table of open files that is full puts the dropping off; an error of the disk is the end', async () => {
+test('EMFILE postpones dropping segments, and EIO fails the log', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 32 * SEGMENT_BYTES;
   const { log, failures } = open(disk);

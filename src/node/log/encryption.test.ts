@@ -88,7 +88,7 @@ async function publish(
   expect(await new Promise((resolve) => sink.publish(resolve))).toBeNull();
 }
 
-/** Names of the files with the secret in plaintext. */
+/** Returns the names of the files that contain the secret in plaintext. */
 function leaks(disk: SimulatedDisk): string[] {
   const found: string[] = [];
   for (const directory of ['/log', '/snapshots']) {
@@ -100,7 +100,7 @@ function leaks(disk: SimulatedDisk): string[] {
   return found.sort();
 }
 
-test('log and snapshots are not readable on disk, and are read back with the key', async () => {
+test('the log and snapshots are encrypted on disk and can be read with the key', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk, A);
   await append(first.log, 1, 40, 4000);
@@ -147,7 +147,7 @@ test('without a key everything is plaintext, and stays readable when encryption 
   await second.log.close();
   const third = open(disk, A);
   expect(third.recovered.lastIndex).toBe(50);
-  // with what is old dropped there is no plaintext left, also not in segments that wait to be used again
+  // After the old files are dropped, no plaintext remains, not even in spare segments.
   third.snapshots.remove(5);
   third.log.dropBefore(40);
   await append(third.log, 51, 70, 4000);
@@ -156,7 +156,7 @@ test('without a key everything is plaintext, and stays readable when encryption 
   expect(leaks(disk)).toEqual([]);
 });
 
-test('a plaintext segment that waited to be used again is not, once there is a key', async () => {
+test('a plaintext spare segment is not reused once encryption is on', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk, NO_KEYS);
   await append(first.log, 1, 60, 4000);
@@ -174,7 +174,7 @@ test('a plaintext segment that waited to be used again is not, once there is a k
   await second.log.close();
 });
 
-test('a key is rotated by a new first line: new files have it, old ones keep theirs', async () => {
+test('a new first line in the key file encrypts new files, and old files keep their key', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk, A);
   await append(first.log, 1, 30, 4000);
@@ -191,13 +191,13 @@ test('a key is rotated by a new first line: new files have it, old ones keep the
   third.log.dropBefore(51);
   await third.log.close();
   await settle();
-  // nothing names the old key any more
+  // No file uses the old key now.
   const last = open(disk, ring(LINE_B));
   expect(last.recovered.lastIndex).toBe(60);
   await last.log.close();
 });
 
-test('a missing key and a wrong one under the same id are told, and change nothing', async () => {
+test('a missing or wrong key is reported and changes no file', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk, A);
   await append(first.log, 1, 3);
@@ -222,7 +222,7 @@ test('a missing key and a wrong one under the same id are told, and change nothi
   expect(open(disk, A).recovered.lastIndex).toBe(3);
 });
 
-/** A log of two batches in encrypted segments, as a killed process leaves it. */
+/** Returns a disk with two encrypted batches, as a killed process leaves it. */
 async function twoBatches(mark: boolean): Promise<SimulatedDisk> {
   const disk = new SimulatedDisk();
   const { log } = open(disk, A);
@@ -232,7 +232,7 @@ async function twoBatches(mark: boolean): Promise<SimulatedDisk> {
   return disk.clone();
 }
 
-test('any changed bit of an encrypted batch under a mark is corruption, above every mark a torn write', async () => {
+test('a flipped bit in an encrypted batch is corruption below a sync mark, and a torn write above it', async () => {
   const start = FIRST_BATCH + BATCH_ALIGNMENT;
   const end = start + BATCH_HEADER_BYTES + 32 + 64;
   for (const mark of [true, false]) {
@@ -252,7 +252,7 @@ test('any changed bit of an encrypted batch under a mark is corruption, above ev
   }
 });
 
-test('a batch that rotted since it was written is not given out in parts', async () => {
+test('no entry is returned from a batch that was corrupted after it was written', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk, A);
   await append(log, 1, 3);
@@ -261,7 +261,7 @@ test('a batch that rotted since it was written is not given out in parts', async
   expect(() => log.read(2, 3, 1000)).toThrow(expect.objectContaining({ code: 'LOG_CORRUPT' }));
 });
 
-test('batches of a window are decrypted in any order', async () => {
+test('batches in a read window can be decrypted in any order', async () => {
   const disk = await twoBatches(true);
   const place = { files: disk, directory: '/log', segmentBytes: SEGMENT_BYTES, keys: A };
   const reader = new SegmentReader(disk, openSegment(place, 1), SEGMENT_BYTES);
@@ -273,7 +273,7 @@ test('batches of a window are decrypted in any order', async () => {
   }
 });
 
-test('any changed byte of an encrypted snapshot is found, and a frame moved is', async () => {
+test('any changed byte in an encrypted snapshot is detected', async () => {
   const disk = new SimulatedDisk();
   const content = entry(1, FRAME_CONTENT_BYTES + 100).payload;
   await publish(open(disk, A).snapshots, 0, content);
@@ -293,7 +293,7 @@ test('any changed byte of an encrypted snapshot is found, and a frame moved is',
   }
   const missed: number[] = [];
   for (let at = 0; at < SEGMENT_HEADER_BYTES; at += at < 200 || at > 4070 ? 1 : 97) {
-    // the version has an error of its own
+    // The version field causes a different error.
     if (at >= 8 && at < 12) continue;
     const copy = disk.clone();
     copy.bytes(name)[at] ^= 1;
@@ -303,7 +303,7 @@ test('any changed byte of an encrypted snapshot is found, and a frame moved is',
   expect(missed).toEqual([]);
 });
 
-/** Notes under which key and offset each part of a file is encrypted. */
+/** Records the file and offset of every encryption. */
 class WatchedRing extends KeyRing {
   readonly used: string[] = [];
   #files = 0;
@@ -321,7 +321,7 @@ class WatchedRing extends KeyRing {
   }
 }
 
-test('no offset of a file is encrypted twice, and files that look alike have other bytes', async () => {
+test('no file offset is encrypted twice, and files with equal content have different ciphertext', async () => {
   const watched = new WatchedRing(parseKeys(LINE_A, 'keys'));
   let disk = new SimulatedDisk();
   let last = 0;

@@ -1,12 +1,11 @@
 /**
- * The errors of the disk, each with a stable `code` and the words a person needs at three in the
- * morning: what is wrong, where, and what to do. Errors of the system (EIO, ENOSPC…) pass through as
- * they are.
+ * Defines the storage errors. Each has a stable `code` and a message that states the fault, its location and the fix.
+ * System errors such as EIO and ENOSPC are passed through unchanged.
  */
 
 const REPLACE_MEMBER =
-  'The log was not changed. This copy must not vote any more. While the other voters are a healthy ' +
-  'majority, its data is set aside automatically and the member is rebuilt under a new memberId.';
+  'The log was not changed. This member must not vote with this data. If the other voters form a healthy ' +
+  'majority, the data is archived automatically and the member is rebuilt under a new memberId.';
 
 /** Codes of errors that mean that a member's own data is damaged or incomplete, so that only a rebuild helps. */
 const DAMAGE_CODES: ReadonlySet<unknown> = new Set([
@@ -23,15 +22,15 @@ export function isDamage(error: unknown): error is Error & { readonly code: stri
   return error instanceof Error && 'code' in error && DAMAGE_CODES.has(error.code);
 }
 
-const KEEP_KEY_IDS = 'Put the old key back under that id, and give a new key an id of its own.';
+const KEEP_KEY_IDS = 'Restore the old key under that id, and give the new key a different id.';
 
-/** Bytes that were durable once are not what was written. */
+/** Durable log data no longer matches what was written. */
 export class LogCorruptionError extends Error {
   readonly code = 'LOG_CORRUPT';
   readonly file: string;
   /** Byte offset in `file`. */
   readonly offset: number;
-  /** What a person should do. */
+  /** The recommended action for the administrator. */
   readonly advice = REPLACE_MEMBER;
 
   constructor(file: string, offset: number, what: string) {
@@ -52,8 +51,8 @@ export class LogVersionError extends Error {
   constructor(file: string, found: number, supported: number) {
     const advice =
       found > supported
-        ? 'Start the version of Holdfast that wrote it, or a newer one.'
-        : 'No release wrote that version: give the member an empty volume.';
+        ? 'Run the version of Holdfast that wrote the file, or a newer one.'
+        : 'No release wrote that format version. Give the member an empty volume.';
     super(
       `${file} has format version ${found}; this program reads version ${supported}. ${advice} Nothing was changed.`,
     );
@@ -64,17 +63,18 @@ export class LogVersionError extends Error {
   }
 }
 
-/** The log begins behind the newest snapshot: what lies between is nowhere on this disk. */
+/** The log starts after the end of the newest snapshot, so the entries in between are missing from this disk. */
 export class LogWithoutSnapshotError extends Error {
   readonly code = 'LOG_WITHOUT_SNAPSHOT';
   readonly directory: string;
   readonly firstIndex: number;
-  /** What a person should do. */
+  /** The recommended action for the administrator. */
   readonly advice = REPLACE_MEMBER;
 
   /** @param newest index of the newest snapshot that can be used, 0 when there is none */
   constructor(directory: string, firstIndex: number, newest: number) {
-    const have = newest === 0 ? 'no snapshot can be used' : `the newest snapshot ends at ${newest}`;
+    const have =
+      newest === 0 ? 'there is no usable snapshot' : `the newest snapshot ends at entry ${newest}`;
     super(`${directory}: the log begins at entry ${firstIndex}, but ${have}. ${REPLACE_MEMBER}`);
     this.name = 'LogWithoutSnapshotError';
     this.directory = directory;
@@ -82,7 +82,7 @@ export class LogWithoutSnapshotError extends Error {
   }
 }
 
-/** The key file is not what it should be. */
+/** The encryption key file is invalid. */
 export class KeyFileError extends Error {
   readonly code = 'KEY_FILE_INVALID';
 
@@ -101,7 +101,7 @@ export class KeyMissingError extends Error {
   constructor(file: string, keyId: string) {
     super(
       `${file} is encrypted with key ${keyId}, which is not in the key file. ` +
-        'Add its line to the file that --encryption-key-file names (not as the first). Nothing was changed.',
+        'Add that key to the file given by --encryption-key-file, after the first key. Nothing was changed.',
     );
     this.name = 'KeyMissingError';
     this.file = file;
@@ -109,7 +109,7 @@ export class KeyMissingError extends Error {
   }
 }
 
-/** The key file has another key under the id that a file names. */
+/** The key file has the key id that a file uses, but with a different key. */
 export class KeyWrongError extends Error {
   readonly code = 'KEY_WRONG';
   readonly file: string;
@@ -117,7 +117,7 @@ export class KeyWrongError extends Error {
 
   constructor(file: string, keyId: string) {
     super(
-      `${file} is encrypted with another key than the one called ${keyId} in the key file. ` +
+      `${file} cannot be decrypted: key ${keyId} in the key file is not the key that encrypted it. ` +
         `${KEEP_KEY_IDS} Nothing was changed.`,
     );
     this.name = 'KeyWrongError';
@@ -126,15 +126,15 @@ export class KeyWrongError extends Error {
   }
 }
 
-/** The key file gives another key under an id that it gave before. */
+/** The reloaded key file has a different key under an existing id. */
 export class KeyChangedError extends Error {
   readonly code = 'KEY_CHANGED';
   readonly keyId: string;
 
   constructor(keyId: string) {
     super(
-      `the key file has another key than before under the id ${keyId}: what is encrypted with the old one could not be ` +
-        `read after a restart. ${KEEP_KEY_IDS}`,
+      `key ${keyId} in the key file has changed, so data encrypted with the old key would be ` +
+        `unreadable after a restart. ${KEEP_KEY_IDS}`,
     );
     this.name = 'KeyChangedError';
     this.keyId = keyId;
@@ -154,20 +154,20 @@ export class DirectoryLockedError extends Error {
   }
 }
 
-/** The file system cannot lock, so nothing would keep two members out of one volume. */
+/** The file system does not support locks, so nothing would prevent two members from using one volume. */
 export class LockUnavailableError extends Error {
   readonly code = 'LOG_LOCK_UNAVAILABLE';
 
   constructor(directory: string, cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    super(`${directory} cannot be locked: ${why}. Use a file system that has POSIX locks.`, {
+    super(`${directory} cannot be locked: ${why}. Use a file system that supports POSIX locks.`, {
       cause,
     });
     this.name = 'LockUnavailableError';
   }
 }
 
-/** A snapshot file is not what was written. Another one, or another member's, has to be used. */
+/** A snapshot file is corrupt. Another local snapshot, or one from another member, must be used. */
 export class SnapshotDamagedError extends Error {
   readonly code = 'SNAPSHOT_DAMAGED';
   readonly file: string;
@@ -182,27 +182,27 @@ export class SnapshotDamagedError extends Error {
   }
 }
 
-/** What is left of the disk is kept for the log. */
+/** The remaining disk space is reserved for the log. */
 export class DiskReservedError extends Error {
   readonly code = 'ENOSPC';
 
   constructor(file: string, reserveBytes: number) {
-    super(`${file}: the last ${reserveBytes} bytes of the disk are kept for the log`);
+    super(`${file}: the disk is full (the last ${reserveBytes} bytes are reserved for the log)`);
     this.name = 'DiskReservedError';
   }
 }
 
-/** There is no snapshot file of this index (any more). */
+/** No snapshot file exists for this index. It may have been deleted. */
 export class SnapshotGoneError extends Error {
   readonly code = 'SNAPSHOT_GONE';
 
   constructor(index: number) {
-    super(`there is no snapshot of entry ${index}`);
+    super(`no snapshot exists at log index ${index}`);
     this.name = 'SnapshotGoneError';
   }
 }
 
-/** A JSON file of the member's identity cannot be read as what it should be. */
+/** One of the member's JSON identity files is missing or corrupt. */
 export class IdentityCorruptError extends Error {
   readonly code = 'IDENTITY_CORRUPT';
   readonly file: string;

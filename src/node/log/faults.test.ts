@@ -1,4 +1,4 @@
-/** Log and snapshots on a disk that fails, hangs or is full. */
+/** Tests the log and the snapshot files on a disk that fails, hangs or is full. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import type { Entry } from '#node/raft/entry.ts';
@@ -61,7 +61,7 @@ function publish(
   return new Promise((resolve) => sink.publish(resolve));
 }
 
-test('after a failed sync nothing is reported, and what the next process sees it has made durable', async () => {
+test('after a failed sync no write is reported as durable, and recovery makes durable whatever it reads', async () => {
   let seen = 0;
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Prng(seed);
@@ -69,7 +69,7 @@ test('after a failed sync nothing is reported, and what the next process sees it
     const { log, persisted, failures } = open(disk);
     persist(log, 1);
     await settle();
-    // the pages are clean from here on, and no later sync writes them
+    // The kernel marks the pages clean after the failure, so no later sync writes them.
     disk.fault = (operation) => (operation === 'append' ? systemError('EIO', 'sync') : null);
     persist(log, 2);
     await settle();
@@ -87,11 +87,11 @@ test('after a failed sync nothing is reported, and what the next process sees it
     expect(open(disk.clone().powerCut(random)).recovered.lastIndex).toBe(1);
     await log.close();
   }
-  // the page cache showed what the disk never got
+  // At least once, the page cache held data that never reached the disk.
   expect(seen).toBe(2);
 });
 
-test('a failed sync of a new segment, of the directory or of a dropped one ends the log', async () => {
+test('a failed segment sync, directory sync or rename fails the log', async () => {
   for (const failing of ['sync', 'syncDirectory', 'rename']) {
     const disk = new SimulatedDisk();
     const { log, persisted, failures } = open(disk);
@@ -122,7 +122,7 @@ test('a failed sync of a new segment, of the directory or of a dropped one ends 
   }
 });
 
-test('a disk that never answers holds up what waits for it and nothing else', async () => {
+test('a hung disk blocks only the operations that wait for it', async () => {
   let now = 0;
   const disk = new SimulatedDisk();
   const { log, snapshots, persisted } = open(disk, {
@@ -148,7 +148,7 @@ test('a disk that never answers holds up what waits for it and nothing else', as
   expect(persisted).toHaveLength(30);
   expect(log.read(25, 31, 1e6)).toHaveLength(6);
   expect(told).toBe(0);
-  // it comes back: everything goes on where it was
+  // The disk recovers, and all operations resume.
   disk.eager = true;
   while (disk.step()) await settle();
   for (let i = 0; i < 50; i++) await settle();
@@ -159,7 +159,7 @@ test('a disk that never answers holds up what waits for it and nothing else', as
   await log.close();
 });
 
-test('free bytes reach zero before a request is held back', async () => {
+test('freeBytes reaches zero before a request has to wait for space', async () => {
   for (const payloadBytes of [100, 1500, 9000]) {
     const disk = new SimulatedDisk();
     disk.capacityBytes = 6 * SEGMENT_BYTES;
@@ -178,7 +178,7 @@ test('free bytes reach zero before a request is held back', async () => {
   }
 });
 
-test('snapshots that find the disk full stop no append, and what is dropped makes room for both', async () => {
+test('a snapshot that runs out of space does not block appends, and compaction frees space for both', async () => {
   const reserveBytes = 3 * SEGMENT_BYTES;
   const disk = new SimulatedDisk();
   disk.capacityBytes = 24 * SEGMENT_BYTES;
@@ -195,12 +195,12 @@ test('snapshots that find the disk full stop no append, and what is dropped make
   expect(await publish(snapshots, 20, 5 * SEGMENT_BYTES)).toBeNull();
   const error = await publish(snapshots, 30, 1 << 20);
   expect(error).toMatchObject({ code: 'ENOSPC' });
-  // the log goes on to the last byte of what it has, then waits
+  // The log uses all of its allocated space and then waits.
   await append(100);
   expect(log.full).toBe(true);
   expect(persisted.length).toBeGreaterThan(45);
   expect(persisted.length).toBeLessThan(index);
-  // the older snapshot and the log before the newer one go: that needs no room
+  // Removing the older snapshot and the log before the newer one needs no free space.
   snapshots.remove(10);
   log.dropBefore(21);
   for (let i = 0; i < 30 && log.full; i++) {
@@ -209,7 +209,7 @@ test('snapshots that find the disk full stop no append, and what is dropped make
   for (let i = 0; i < 50; i++) await settle();
   expect(failures).toEqual([]);
   expect(persisted.length).toBeGreaterThan(60);
-  // and it can be opened again, as full as it is
+  // The log can be reopened on the full disk.
   await snapshots.close();
   await log.close();
   const again = open(disk);

@@ -1,10 +1,10 @@
 /**
- * The few things the log does with files, as a port: `nodeFiles` is the real one; tests run the log on
- * a simulated disk that loses what was not synced, fills up and fails on demand.
+ * The file system interface of the log. `nodeFiles` is the production implementation. Tests use a simulated disk that
+ * loses unsynced data, fills up and fails on demand.
  *
- * Blocking calls serve opening and reading; once a log is open, nothing that writes blocks.
- * All errors are the system's, with its `code`. A directory entry (new, renamed or removed name) is
- * durable only after `syncDirectory` on its directory.
+ * Blocking calls are used for opening and reading. Once a log is open, no write blocks. All errors are system errors
+ * with their `code`. A created, renamed or removed directory entry is durable only after `syncDirectory` on its
+ * directory.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,13 +17,13 @@ export interface DiskSpace {
 }
 
 export interface Files {
-  /** Takes the lock of this name, against every process, until the returned function is called. */
+  /** Acquires an inter-process lock on `path`. The returned function releases it. */
   lock(path: string): () => void;
-  /** Makes the directory and its parents durably; nothing happens when it exists. */
+  /** Durably creates the directory and its parents. Does nothing if it exists. */
   makeDirectory(path: string): void;
-  /** Names in the directory. */
+  /** Returns the names in the directory. */
   list(directory: string): string[];
-  /** Makes an empty file (an old one of that name is emptied) and opens it for plain writes. */
+  /** Creates an empty file, truncating any existing one, and opens it for unsynced writes. */
   create(path: string): number;
   /** Opens an existing file for reading and for {@link append}. */
   open(path: string): number;
@@ -40,8 +40,8 @@ export interface Files {
   space(directory: string): DiskSpace;
 
   /**
-   * Writes bytes[0, length) to a file of {@link open}; durable when `done` is called without an error,
-   * which is never before `append` returns. A callback, because there is one for every batch.
+   * Writes bytes[0, length) to a file from {@link open}. The data is durable when `done` is called without an error.
+   * `done` is never called synchronously. This uses a callback instead of a promise because it runs for every batch.
    */
   append(
     file: number,
@@ -62,14 +62,14 @@ export interface Files {
 }
 
 /**
- * One write call is the sync where the system has O_DSYNC that reaches the medium. On macOS it does
- * not (only F_FULLFSYNC does, which is what libuv's fsync calls), so there a sync follows each write.
+ * On Linux, O_DSYNC makes a single write call durable. On macOS it does not reach the medium (only F_FULLFSYNC does,
+ * which libuv's fsync uses), so on other systems a sync follows each write.
  */
 const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 const { O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
 const FILE_MODE = 0o660;
 
-/** The files of this machine. */
+/** The implementation that uses the local file system. */
 export const nodeFiles: Files = {
   lock(path) {
     return takeLock(path);
@@ -232,7 +232,7 @@ function writeAll(
   });
 }
 
-/** Writes bytes[start, end). A short write is continued; if it was short for a reason, the next call says which. */
+/** Writes bytes[start, end). A short write is continued; if an error caused it, the next call reports the error. */
 function write(
   file: number,
   bytes: Uint8Array,

@@ -1,9 +1,9 @@
 /**
- * The bytes of a segment file, as FORMAT.md defines them: segment header, batches, records. Pure
- * functions over byte arrays; nothing here knows files. Integers are little-endian.
+ * Encodes and decodes log segment files as defined in FORMAT.md: segment header, batches and records. These functions
+ * work on byte arrays and do no I/O. Integers are little-endian.
  *
- * Every checksum of a segment starts from that segment's random salt, so bytes of another segment (or
- * of a client's value that looks like a record) never count as this segment's.
+ * Every checksum in a segment is seeded with that segment's random salt. Bytes from another segment, or from a client
+ * value that looks like a record, are therefore never accepted as part of this segment.
  */
 
 import { invariant } from '#base/invariant.ts';
@@ -12,12 +12,12 @@ import { checksum } from './checksum.ts';
 import { type FileCipher, type KeyRing, TAG_BYTES } from './cipher.ts';
 import { LogCorruptionError, LogVersionError } from './errors.ts';
 
-/** Of segment files; that of the hard state file is higher by the format level of the entries. */
+/** The version of segment files. The hard state file stores this value plus the format level of the entries. */
 export const FORMAT_VERSION = 2;
 export const SEGMENT_HEADER_BYTES = 4096;
 /** A batch starts at a multiple of this, so no write changes a sector that holds durable bytes. */
 export const BATCH_ALIGNMENT = 512;
-/** The part of a batch's header that says something; the tag of encrypted records follows. */
+/** The size of the fields in a batch header. The authentication tag of encrypted records follows them. */
 const BATCH_FIELDS_BYTES = 64;
 export const BATCH_HEADER_BYTES = BATCH_FIELDS_BYTES + TAG_BYTES;
 export const RECORD_HEADER_BYTES = 32;
@@ -28,10 +28,10 @@ export const BATCH_MAGIC = 0x31424648; // "HFB1"
 const RECORD_ENTRY = 0xe1;
 const RECORD_TRUNCATE = 0xe2;
 const RECORD_RESTART = 0xe3;
-/** The end of each segment, kept for a restart: that goes to disk also when there is no room for a segment. */
+/** Space reserved at the end of each segment for a restart record, so that it can be written on a full disk. */
 export const RESTART_ROOM_BYTES = BATCH_ALIGNMENT;
 
-/** What the header of a segment file says. */
+/** The fields of a segment header. */
 export interface SegmentHeader {
   /** Position in the chain of segments, from 1 without gaps; also in the file's name. */
   readonly ordinal: number;
@@ -45,7 +45,7 @@ export interface SegmentHeader {
   readonly cipher: FileCipher | null;
 }
 
-/** What the header of a batch says. */
+/** The fields of a batch header. */
 export interface BatchHeader {
   /** Bytes of header and records, without padding. */
   readonly length: number;
@@ -56,12 +56,12 @@ export interface BatchHeader {
   /** The log's last index and its term before this batch. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Hint: the commit index as known then. */
+  /** The commit hint: the commit index known when the batch was written. */
   readonly commit: number;
   readonly recordCount: number;
 }
 
-/** Receives the records of a valid batch in order. Offsets are into the array that is walked. */
+/** Receives the records of a valid batch in order. Offsets refer to the array being scanned. */
 export interface RecordVisitor {
   entry(
     index: number,
@@ -73,7 +73,7 @@ export interface RecordVisitor {
   ): void;
   /** Entries with index >= `from` are dropped; `termBefore` is the term of the one before, 0 if there is none. */
   truncate(from: number, termBefore: number): void;
-  /** The log begins anew after entry `index` of `term`; it holds nothing else. */
+  /** The log discards all entries and restarts after entry `index` of `term`. */
   restart(index: number, term: number): void;
 }
 
@@ -117,7 +117,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   return bytes;
 }
 
-/** Reads a segment header. Throws {@link LogVersionError}, {@link LogCorruptionError}, or for want of a key. */
+/** Decodes a segment header. Throws {@link LogVersionError}, {@link LogCorruptionError} or a key error. */
 export function decodeSegmentHeader(bytes: Uint8Array, file: string, keys: KeyRing): SegmentHeader {
   const view = viewOf(bytes);
   if (
@@ -125,14 +125,14 @@ export function decodeSegmentHeader(bytes: Uint8Array, file: string, keys: KeyRi
     view.getUint32(0, true) !== SEGMENT_MAGIC_LOW ||
     view.getUint32(4, true) !== SEGMENT_MAGIC_HIGH
   ) {
-    throw new LogCorruptionError(file, 0, 'this is not a log segment of Holdfast');
+    throw new LogCorruptionError(file, 0, 'the file is not a Holdfast log segment');
   }
   const version = view.getUint32(8, true);
   if (version !== 0 && version !== FORMAT_VERSION) {
     throw new LogVersionError(file, version, FORMAT_VERSION);
   }
   if (version === 0 || view.getUint32(12, true) !== checksum(bytes, 16, SEGMENT_HEADER_BYTES)) {
-    throw new LogCorruptionError(file, 0, 'the header of the segment is damaged');
+    throw new LogCorruptionError(file, 0, 'the segment header is damaged');
   }
   return {
     generation: view.getUint32(16, true),
@@ -195,7 +195,7 @@ export function checkRecord(
   return length;
 }
 
-/** Checks all records of the batch at `at`: -1, or the offset of the first that is not valid. */
+/** Checks all records of the batch at `at`. Returns the offset of the first invalid record, or -1 if there is none. */
 export function checkRecords(
   bytes: Uint8Array,
   view: DataView,
@@ -213,7 +213,7 @@ export function checkRecords(
   return record === end ? -1 : record;
 }
 
-/** Shows the records of a batch that {@link checkRecords} found valid (or that was just encoded). */
+/** Visits the records of a batch that {@link checkRecords} has validated or that was just encoded. */
 export function walkRecords(
   view: DataView,
   at: number,
@@ -256,7 +256,7 @@ export function decodeEntry(bytes: Uint8Array, view: DataView, at: number): Entr
   };
 }
 
-/** Gives a valid batch, in plaintext, to another segment: new generation, all checksums anew. `bytes` is changed. */
+/** Rewrites a valid plaintext batch in place for another segment, with its generation and new checksums. */
 export function rebindBatch(
   bytes: Uint8Array,
   view: DataView,
@@ -313,7 +313,7 @@ export function encryptBatch(
   );
 }
 
-/** Decrypts, in place, the batch of `length` bytes at `at`, at `offset` of its file; false when it is damaged. */
+/** Decrypts in place the batch of `length` bytes at `at`, read from file offset `offset`. Returns false if damaged. */
 export function decryptBatch(
   bytes: Uint8Array,
   at: number,
@@ -331,8 +331,8 @@ export function decryptBatch(
 }
 
 /**
- * Builds one batch in a buffer that is used again for the next. `start`, then records, then `finish`;
- * `output[0, paddedLength)` is what goes to the disk; `bytes` has the batch in plaintext.
+ * Builds one batch at a time in a reused buffer. Call `start`, add records, then call `finish`. `output[0,
+ * paddedLength)` is the data to write to disk; `bytes` holds the batch in plaintext.
  */
 export class BatchEncoder {
   bytes: Uint8Array;
@@ -378,7 +378,7 @@ export class BatchEncoder {
     sealRecord(this.bytes, this.view, at, 0, this.#segment);
   }
 
-  /** Completes the batch, for `offset` in the file; `length` and `recordCount` are this encoder's. */
+  /** Completes the batch for file offset `offset`. The encoder supplies `length` and `recordCount`. */
   finish(header: Omit<BatchHeader, 'length' | 'recordCount'>, offset: number): void {
     this.#reserve(0);
     const { view } = this;
@@ -406,12 +406,12 @@ export class BatchEncoder {
   }
 
   #record(type: number, kind: number, payloadBytes: number, index: number, term: number): number {
-    invariant(kind >= 0 && kind <= 0xffff, 'the kind of an entry has 16 bits');
+    invariant(kind >= 0 && kind <= 0xffff, 'the entry kind must fit in 16 bits');
     const at = this.length;
     const end = at + recordBytes(payloadBytes);
     this.#reserve(end - at);
     const { view } = this;
-    // the padding of the payload; a payload's own bytes are set by the caller
+    // Zero the padding. The caller writes the payload itself.
     if (end > at + RECORD_HEADER_BYTES) view.setBigUint64(end - RECORD_ALIGNMENT, 0n, true);
     view.setUint32(at + 4, type, true);
     view.setUint16(at + 6, kind, true);
