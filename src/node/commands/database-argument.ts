@@ -1,11 +1,11 @@
-/** Numbers of databases among arguments (Redis: getIntFromObjectOrReply, selectDb). */
+/** Parses a database index argument (Redis: getIntFromObjectOrReply, selectDb). */
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 /**
- * Argument `i` as the number of a database; undefined with the error written.
- * @param inCluster the error for any but 0, which is the only one in cluster mode
+ * Parses argument `i` as a database index. Writes an error and returns undefined if it is invalid.
+ * @param inCluster the error for a nonzero index in cluster mode, which has only database 0.
  */
 export function readDatabase(
   { args, node, reply }: CommandContext,

@@ -1,17 +1,17 @@
-/** Going through the keys of a command that has any number of them. */
+/** Iterates over the keys of a multi-key command and prefetches their records. */
 import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import type { CommandContext } from './spec.ts';
 
-/** Does something with the key of argument `i`; true when it counts. */
+/** Processes the key in argument `i`. Returns true if the key should be counted. */
 export type KeyVisit = (context: CommandContext, i: number) => boolean;
 
 /**
- * Visits argument 1 and every `step`th after it, in that order; returns how many count. Their keys are fetched ahead,
- * some at a time, so that the processor waits for them together.
+ * Visits argument 1 and every `step`th argument after it, in order, and returns the number of counted keys. Keys are
+ * prefetched in groups, so that their CPU cache misses overlap.
  */
 export function countKeys(context: CommandContext, step: number, visit: KeyVisit): number {
   const { args, keyspace } = context;
-  // a single one may have been fetched with those of its pipeline
+  // A single key may already have been prefetched with the rest of its pipeline.
   if (args.count <= 1 + step) return visit(context, 1) ? 1 : 0;
   let counted = 0;
   try {
@@ -23,7 +23,7 @@ export function countKeys(context: CommandContext, step: number, visit: KeyVisit
       for (let i = first; i < end; i += step) if (visit(context, i)) counted++;
     }
   } finally {
-    // the next command of a script or an EXEC may have other keys in the same place
+    // The next command of a script or EXEC may have different keys at the same buffer offsets.
     keyspace.forgetExpected();
   }
   return counted;

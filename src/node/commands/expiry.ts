@@ -1,18 +1,18 @@
-/** Expiry times as commands take them: seconds or milliseconds, from now or since the epoch. */
+/** Parses expiry time arguments, which are in seconds or milliseconds and either relative or absolute. */
 import { ERRORS } from '#node/resp/errors.ts';
 import { INT64_MAX, INT64_MIN } from '#node/resp/number.ts';
 import type { CommandContext } from './spec.ts';
 
 export interface TimeForm {
   readonly unit: 'seconds' | 'milliseconds';
-  /** Counted from shard time; else from the epoch. */
+  /** If true, the time is relative to shard time; otherwise it is a Unix time. */
   readonly relative: boolean;
 }
 
-/** The options of SET, GETEX and their kin that take a time. */
+/** The options of SET, GETEX and related commands that take a time. */
 export const TIME_OPTIONS = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 
-/** The forms by these options. */
+/** The time form of each option. */
 export const TIME_FORMS = {
   EX: { unit: 'seconds', relative: true },
   PX: { unit: 'milliseconds', relative: true },
@@ -24,10 +24,11 @@ export const TIME_FORMS = {
 const LATEST_MS = 2 ** 63 - 1024;
 
 /**
- * Argument `i` as milliseconds since the epoch, or undefined with the error written. Times beyond 2^53 ms
- * (some 280 000 years) are rounded to doubles; what does not fit 64 bits is refused as in Redis.
- * @param command the name that the error gives
- * @param positiveOnly refuse 0 and less (SET and its kin; EXPIRE and its kin delete the key instead)
+ * Parses argument `i` and returns milliseconds since the epoch. Writes an error and returns undefined if it is invalid.
+ * Times beyond 2^53 ms (about 280,000 years) are rounded to doubles. Times that overflow 64 bits are rejected, as in
+ * Redis.
+ * @param command the command name for the error message.
+ * @param positiveOnly rejects 0 and negative values, as the SET family does. The EXPIRE family deletes the key instead.
  */
 export function readTime(
   { args, keyspace, reply }: CommandContext,

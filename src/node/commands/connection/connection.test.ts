@@ -11,7 +11,7 @@ const APP = {
   accessString: '~* +@all',
 };
 
-test('HELLO 3 switches the protocol and says what this is', () => {
+test('HELLO 3 switches the protocol and returns the server properties', () => {
   const client = new TestHost().connect();
   expect(client.send('hello', 3)).toBe(
     '%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n' +
@@ -20,7 +20,7 @@ test('HELLO 3 switches the protocol and says what this is', () => {
   expect(client.send('get', 'k')).toBe('_\r\n');
 });
 
-test('HELLO authenticates and names in one step, or changes nothing', () => {
+test('HELLO authenticates and sets the name in one step, or changes nothing', () => {
   const client = new TestHost([{ ...OPEN_USER, noPassword: false }, APP]).connect();
   expect(client.send('hello', 3)).toMatch(/^-NOAUTH HELLO must be called/);
   expect(client.send('hello', 3, 'auth', 'app', 'wrong', 'setname', 'n')).toMatch(/^-WRONGPASS/);
@@ -31,7 +31,7 @@ test('HELLO authenticates and names in one step, or changes nothing', () => {
   expect(client.session.clientName).toBe('n');
 });
 
-test('RESET makes the connection as new', () => {
+test('RESET restores the initial state of the connection', () => {
   const client = new TestHost([OPEN_USER, APP]).connect();
   client.send('hello', 3, 'auth', 'app', 'secret', 'setname', 'n');
   client.send('readonly');
@@ -42,7 +42,7 @@ test('RESET makes the connection as new', () => {
   );
 });
 
-test('CLIENT LIST and INFO show a line as Redis does', () => {
+test('CLIENT LIST and INFO use the Redis line format', () => {
   const host = new TestHost();
   const client = host.connect();
   const other = host.connect();
@@ -63,7 +63,7 @@ test('CLIENT LIST and INFO show a line as Redis does', () => {
   expect(client.send('client', 'info')).toMatch(/cmd=client\|info /);
 });
 
-test('CLIENT KILL closes others at once and itself after the reply', () => {
+test('CLIENT KILL closes other connections immediately and its own after the reply', () => {
   const host = new TestHost([OPEN_USER, APP]);
   const client = host.connect();
   const [a, b, c] = [host.connect(), host.connect(), host.connect()];
@@ -79,7 +79,7 @@ test('CLIENT KILL closes others at once and itself after the reply', () => {
   expect(host.sessions.size).toBe(0);
 });
 
-test('library names are printable', () => {
+test('CLIENT SETINFO rejects library names with spaces and unknown options', () => {
   const client = new TestHost().connect();
   expect(client.send('client', 'setinfo', 'lib-name', 'a b')).toBe(
     '-ERR lib-name cannot contain spaces, newlines or special characters.\r\n',
@@ -88,7 +88,7 @@ test('library names are printable', () => {
   expect(client.send('client', 'no-touch', 'on')).toBe('+OK\r\n');
 });
 
-test('every container answers HELP with its name', () => {
+test('the HELP output of a container starts with its name and ends with HELP', () => {
   const client = new TestHost().connect();
   for (const container of ['client', 'cluster', 'command', 'acl']) {
     const reply = client.send(container, 'help');

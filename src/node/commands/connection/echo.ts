@@ -1,4 +1,4 @@
-/** ECHO: answers what it was sent. */
+/** Implements ECHO, which returns its argument. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ args, reply }: CommandContext): void {
@@ -10,7 +10,7 @@ export const echo: CommandSpec = {
   arity: 2,
   group: 'connection',
   since: '1.0.0',
-  summary: 'Sends its argument back.',
+  summary: 'Returns its argument unchanged.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['connection'],

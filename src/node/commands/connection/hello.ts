@@ -1,4 +1,4 @@
-/** HELLO: switches the protocol, and may authenticate and name the connection on the way. */
+/** Implements HELLO, which selects the protocol version and can also authenticate and name the connection. */
 import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { isClientName } from './client-name.ts';
@@ -75,7 +75,8 @@ export const hello: CommandSpec = {
   arity: -1,
   group: 'connection',
   since: '6.0.0',
-  summary: 'Chooses RESP2 or RESP3; may log in and name the connection, too.',
+  summary:
+    'Selects RESP2 or RESP3, optionally authenticates and names the connection, and returns server properties.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   categories: ['connection'],
@@ -102,7 +103,7 @@ export const hello: CommandSpec = {
       ],
     },
   ],
-  // AUTH user password
+  // Redact the two arguments of `AUTH user password`.
   hides: (args, i) =>
     (i > 2 && args.equalsIgnoreCase(i - 1, 'AUTH')) ||
     (i > 3 && args.equalsIgnoreCase(i - 2, 'AUTH')),

@@ -1,4 +1,4 @@
-/** PING: answers PONG, or what it was sent. */
+/** Implements PING, which returns PONG or its argument. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -6,7 +6,7 @@ function run({ args, reply, session }: CommandContext): void {
   if (args.count > 2) {
     reply.error(ERRORS.wrongArity('ping'));
   } else if (session.inSubscribedMode) {
-    // in the shape of a message, since it stands among messages
+    // A subscribed client expects replies in the shape of a Pub/Sub message.
     reply.array(2);
     reply.bulkLatin1('pong');
     if (args.count === 2) reply.bulk(args.bytes, args.start(1), args.end(1));
@@ -20,7 +20,7 @@ export const ping: CommandSpec = {
   arity: -1,
   group: 'connection',
   since: '1.0.0',
-  summary: 'Says PONG, or its argument.',
+  summary: 'Returns PONG, or the argument if one is given.',
   complexity: 'O(1)',
   flags: ['fast'],
   categories: ['connection'],

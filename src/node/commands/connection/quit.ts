@@ -1,4 +1,4 @@
-/** QUIT: closes the connection behind the replies before it. */
+/** Implements QUIT, which closes the connection after all earlier replies are sent. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -12,7 +12,7 @@ export const quit: CommandSpec = {
   group: 'connection',
   since: '1.0.0',
   deprecated: { since: '7.2.0', replacedBy: 'just closing the connection' },
-  summary: 'Asks for the connection to be closed.',
+  summary: 'Closes the connection after all earlier replies are sent.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   categories: ['connection'],

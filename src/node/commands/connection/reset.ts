@@ -1,4 +1,4 @@
-/** RESET: the connection is as new. */
+/** Implements RESET, which restores the initial state of the connection. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,7 +11,7 @@ export const reset: CommandSpec = {
   arity: 1,
   group: 'connection',
   since: '6.2.0',
-  summary: 'Puts the connection back to how it began.',
+  summary: 'Restores the initial state of the connection.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   categories: ['connection'],

@@ -1,4 +1,4 @@
-/** SELECT: another database; in cluster mode there is 0 alone. */
+/** Implements SELECT, which switches the connection to another database. Cluster mode has only database 0. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -15,7 +15,7 @@ export const select: CommandSpec = {
   arity: 2,
   group: 'connection',
   since: '1.0.0',
-  summary: 'Goes to the database with this number; in a cluster there is 0 alone.',
+  summary: 'Switches the connection to another database; cluster mode has only database 0.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['connection'],

@@ -1,23 +1,28 @@
-/** How a connection is told of changes of what it may have cached (CLIENT TRACKING). */
+/**
+ * Types for a connection's CLIENT TRACKING settings, which control the invalidation messages for its client-side cache.
+ */
 
-/** Which reads are remembered: all, those after CLIENT CACHING YES, or all but those after CLIENT CACHING NO. */
+/** Selects the tracked reads: all, only those after CLIENT CACHING YES, or all except those after CLIENT CACHING NO. */
 export type RememberedReads = 'all' | 'optin' | 'optout';
 
 export interface TrackingMode {
-  /** The connection that is told; 0: the own. */
+  /** The ID of the connection that receives the invalidations. 0 means this connection. */
   readonly redirect: number;
-  /** Null: it is told of what it has read; else of all keys that begin with one of these, one character a byte. */
+  /**
+   * The BCAST prefixes (one character per byte): every changed key with one of them is invalidated. If null, only keys
+   * that the connection has read are invalidated.
+   */
   readonly prefixes: readonly string[] | null;
   readonly reads: RememberedReads;
-  /** It is not told of its own changes. */
+  /** The connection receives no invalidations for its own writes. */
   readonly noLoop: boolean;
 }
 
-/** With what has become of it. */
+/** The tracking settings together with their runtime state. */
 export interface TrackingState {
   readonly mode: TrackingMode;
-  /** CLIENT CACHING was sent, for the next command or transaction. */
+  /** CLIENT CACHING was sent and applies to the next command or transaction. */
   readonly caching: boolean;
-  /** The connection that is to be told is gone. */
+  /** The redirect target has disconnected. */
   readonly redirectBroken: boolean;
 }

@@ -1,26 +1,26 @@
-/** Distances on earth in metres, by the haversine formula on a ball, as Redis reckons them. */
+/** Computes distances on Earth in meters with the haversine formula on a sphere, as Redis does. */
 import type { Place } from './position-score.ts';
 
 const RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;
-/** A little more than 1. */
+/** A factor slightly above 1 that allows for rounding errors. */
 const ROUNDED = 1 + 1e-9;
 
 export function toDegrees(metres: number): number {
   return metres / RADIUS / DEGREE;
 }
 
-/** Degrees of longitude that so many metres are at a latitude. */
+/** Converts meters to degrees of longitude at the given latitude. */
 export function toLongitude(metres: number, latitude: number): number {
   return metres / RADIUS / Math.cos(latitude * DEGREE) / DEGREE;
 }
 
-/** Between two places of the same longitude. */
+/** Returns the distance between two positions with the same longitude. */
 export function latitudeDistance(one: number, other: number): number {
   return RADIUS * Math.abs(other * DEGREE - one * DEGREE);
 }
 
-/** A search asks for distances from one place again and again. */
+/** Caches the cosine of the last latitude, because a search computes many distances from one center. */
 let latitudeBefore = 0;
 let cosineBefore = 1;
 
@@ -40,25 +40,28 @@ export function distanceBetween(
     cosineBefore = Math.cos(radians1);
   }
   const a = u * u + cosineBefore * Math.cos(radians2) * v * v;
-  // rounding may lead beyond the other side of the earth
+  // Rounding may push the argument of asin above 1.
   return 2 * RADIUS * Math.asin(Math.min(1, Math.sqrt(a)));
 }
 
-/** What a search looks for: a circle or a rectangle about a place. Lengths are in a unit of `metres` each. */
+/** The search area: a circle or rectangle around a center. Multiply a length by `metres` to get meters. */
 export interface Shape extends Place {
   isBox: boolean;
-  /** Of a circle. */
+  /** Used only for a circle. */
   radius: number;
   width: number;
   height: number;
   metres: number;
 }
 
-/** How far a place is from the middle of the shape; -1 when it is outside. */
+/**
+ * Returns the distance in meters from the center of the shape to a position, or -1 if the position is outside the
+ * shape.
+ */
 export function distanceWithin(shape: Shape, place: Place): number {
   const { longitude, latitude, metres } = shape;
   const up = latitudeDistance(place.latitude, latitude);
-  // no place is nearer than that, but for what rounding does
+  // The north-south distance is a lower bound on the distance, apart from rounding errors.
   if (!shape.isBox && up > shape.radius * metres * ROUNDED + ROUNDED) return -1;
   if (shape.isBox) {
     if (up > (shape.height * metres) / 2) return -1;

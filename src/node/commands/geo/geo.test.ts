@@ -11,7 +11,7 @@ function sicily(): Engine {
   return engine;
 }
 
-test('places are scores of 52 bits, with the digits of Redis', () => {
+test('positions are stored as 52-bit scores, and replies match Redis digit for digit', () => {
   const engine = sicily();
   expect(engine.call('ZSCORE', '{t}s', 'Palermo')).toBe('$16\r\n3479099956230698\r\n');
   expect(engine.call('GEOHASH', '{t}s', 'Palermo', 'none')).toBe(
@@ -24,7 +24,7 @@ test('places are scores of 52 bits, with the digits of Redis', () => {
   expect(engine.call('GEODIST', '{t}s', 'Palermo', 'Catania', 'MI')).toBe('$8\r\n103.3182\r\n');
 });
 
-test('a wrong place anywhere in GEOADD changes nothing', () => {
+test('GEOADD changes nothing if any position is invalid', () => {
   const engine = new Engine();
   expect(engine.call('GEOADD', 'k', '1', '1', 'a', '181', '1', 'b')).toBe(
     '-ERR invalid longitude,latitude pair 181.000000,1.000000\r\n',
@@ -32,7 +32,7 @@ test('a wrong place anywhere in GEOADD changes nothing', () => {
   expect(engine.call('EXISTS', 'k')).toBe(':0\r\n');
 });
 
-test('a search finds what is within the shape, wherever it lies', () => {
+test('a radius search returns exactly the members in range, for random centers', () => {
   const engine = new Engine();
   const random = new Prng(5);
   const places: Place[] = [];
@@ -47,7 +47,7 @@ test('a search finds what is within the shape, wherever it lies', () => {
   for (let round = 0; round < 200; round++) {
     const longitude = (random.uint32() / 2 ** 32 - 0.5) * 300;
     const latitude = (random.uint32() / 2 ** 32 - 0.5) * 100;
-    // larger circles may reach over the date line, where Redis does not look
+    // Larger circles may cross the date line, and Redis does not search beyond it.
     const radius = random.below(2_000_000);
     const within = places
       .map((place, i) => ({
@@ -63,7 +63,7 @@ test('a search finds what is within the shape, wherever it lies', () => {
   }
 });
 
-test('a result is stored with places or distances, and replaces what was there', () => {
+test('a stored search result has positions or distances as scores and replaces the destination', () => {
   const engine = sicily();
   const from = ['FROMMEMBER', 'Palermo', 'BYBOX', '400', '400', 'km'];
   engine.call('SET', '{t}to', 'text');

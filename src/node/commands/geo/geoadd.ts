@@ -1,4 +1,4 @@
-/** GEOADD: gives members places, as scores of a sorted set. */
+/** Implements GEOADD, which stores the positions of members as scores in a sorted set. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
@@ -27,7 +27,7 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.syntax);
     return;
   }
-  // every place is checked before anything changes
+  // Validate every position before changing anything.
   for (let i = from; i < args.count; i += 3) if (!readPlace(context, i, place)) return;
   if (from === args.count) {
     reply.error(ERRORS.syntax);
@@ -38,7 +38,7 @@ function run(context: CommandContext): void {
   else addPlaces(context, from, options);
 }
 
-/** Which option argument `i` is; 0 for none. */
+/** Returns the option flag for argument `i`, or 0 if it is not an option. */
 function optionAt(args: Arguments, i: number): number {
   if (args.length(i) !== 2) return 0;
   if (args.equalsIgnoreCase(i, 'NX')) return NX;
@@ -83,8 +83,8 @@ export const geoadd: CommandSpec = {
   arity: -5,
   group: 'geo',
   since: '3.2.0',
-  summary: 'Gives members their places.',
-  complexity: 'O(log(N)) a member, N = members of the key',
+  summary: 'Stores the longitude and latitude of members in a sorted set.',
+  complexity: 'O(log(N)) per member, N = members of the key',
   flags: ['write', 'denyoom'],
   categories: ['geo', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** GEODIST: how far two members are from each other. */
+/** Implements GEODIST, which returns the distance between two members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -33,7 +33,7 @@ export const geodist: CommandSpec = {
   arity: -4,
   group: 'geo',
   since: '3.2.0',
-  summary: 'The distance between two members.',
+  summary: 'Returns the distance between the positions of two members.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['geo', 'read'],

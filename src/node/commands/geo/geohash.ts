@@ -1,4 +1,4 @@
-/** GEOHASH: the geohash strings of members. */
+/** Implements GEOHASH, which returns the positions of members as geohash strings. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import { findPlace } from './position-arguments.ts';
@@ -22,7 +22,7 @@ export const geohash: CommandSpec = {
   arity: -2,
   group: 'geo',
   since: '3.2.0',
-  summary: 'The places of members as geohash strings.',
+  summary: 'Returns the positions of members as geohash strings.',
   complexity: 'O(1) a member',
   flags: ['readonly'],
   categories: ['geo', 'read'],

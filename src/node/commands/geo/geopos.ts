@@ -1,4 +1,4 @@
-/** GEOPOS: where members are. */
+/** Implements GEOPOS, which returns the longitude and latitude of members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { Place } from './position-score.ts';
@@ -22,7 +22,7 @@ export const geopos: CommandSpec = {
   arity: -2,
   group: 'geo',
   since: '3.2.0',
-  summary: 'Longitude and latitude of members.',
+  summary: 'Returns the longitude and latitude of each given member.',
   complexity: 'O(1) a member',
   flags: ['readonly'],
   categories: ['geo', 'read'],

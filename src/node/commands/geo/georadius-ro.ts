@@ -1,4 +1,4 @@
-/** GEORADIUS_RO: GEORADIUS that cannot store. */
+/** Implements GEORADIUS_RO, the read-only variant of GEORADIUS. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
@@ -14,7 +14,7 @@ export const georadiusRo: CommandSpec = {
   group: 'geo',
   since: '3.2.10',
   deprecated: { since: '6.2.0', replacedBy: '`GEOSEARCH` with the `BYRADIUS` argument' },
-  summary: 'The members within a circle about a place.',
+  summary: 'Returns the members within a radius of a position.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['readonly'],

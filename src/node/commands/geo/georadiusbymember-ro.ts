@@ -1,4 +1,4 @@
-/** GEORADIUSBYMEMBER_RO: GEORADIUSBYMEMBER that cannot store. */
+/** Implements GEORADIUSBYMEMBER_RO, the read-only variant of GEORADIUSBYMEMBER. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
@@ -17,7 +17,7 @@ export const georadiusbymemberRo: CommandSpec = {
     since: '6.2.0',
     replacedBy: '`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments',
   },
-  summary: 'The members within a circle about one of them.',
+  summary: 'Returns the members within a radius of a given member.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['readonly'],

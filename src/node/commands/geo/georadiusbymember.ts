@@ -1,4 +1,4 @@
-/** GEORADIUSBYMEMBER: places within a circle about a member. */
+/** Implements GEORADIUSBYMEMBER, which finds the members within a radius of a given member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
@@ -23,7 +23,7 @@ export const georadiusbymember: CommandSpec = {
     since: '6.2.0',
     replacedBy: '`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments',
   },
-  summary: 'The members within a circle about one of them, which may be stored.',
+  summary: 'Returns or stores the members within a radius of a given member.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['write', 'denyoom'],

@@ -1,4 +1,4 @@
-/** GEOSEARCH: places within a circle or a rectangle. */
+/** Implements GEOSEARCH, which returns the members inside a circle or rectangle. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { search } from './search.ts';
 import {
@@ -17,7 +17,7 @@ export const geosearch: CommandSpec = {
   arity: -7,
   group: 'geo',
   since: '6.2.0',
-  summary: 'The members within a circle or a rectangle.',
+  summary: 'Returns the members whose positions are inside a circle or rectangle.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['readonly'],

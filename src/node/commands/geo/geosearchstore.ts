@@ -1,4 +1,4 @@
-/** GEOSEARCHSTORE: stores the places within a circle or a rectangle. */
+/** Implements GEOSEARCHSTORE, which stores the members inside a circle or rectangle in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { search } from './search.ts';
 import { AREA_ARGUMENTS, COUNT_ARGUMENT, ORDER_ARGUMENT } from './search-arguments.ts';
@@ -12,7 +12,8 @@ export const geosearchstore: CommandSpec = {
   arity: -8,
   group: 'geo',
   since: '6.2.0',
-  summary: 'Puts the members within a circle or a rectangle at another key.',
+  summary:
+    'Stores the members whose positions are inside a circle or rectangle in a destination key.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['write', 'denyoom'],

@@ -1,4 +1,4 @@
-/** Places and units as arguments, and what is written of places. */
+/** Parses the position and unit arguments of geo commands, and writes positions and distances to replies. */
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -6,7 +6,7 @@ import { MOST_LATITUDE, MOST_LONGITUDE, type Place, placeOfScore } from './posit
 
 const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
 
-/** As COMMAND DOCS describes it. */
+/** The unit argument, for COMMAND DOCS. */
 export const UNIT_ARGUMENT: ArgumentDoc = {
   name: 'unit',
   type: 'oneof',
@@ -18,7 +18,7 @@ export const UNIT_ARGUMENT: ArgumentDoc = {
   ],
 };
 
-/** Metres in the unit that argument `i` names; 0 when there is none, and the error has been written. */
+/** Returns the meters per unit for the unit in argument `i`. Writes an error and returns 0 if the unit is unknown. */
 export function metresOfUnit({ args, reply }: CommandContext, i: number): number {
   for (const unit of ['M', 'KM', 'FT', 'MI'] as const) {
     if (args.equalsIgnoreCase(i, unit)) return UNITS[unit];
@@ -27,7 +27,9 @@ export function metresOfUnit({ args, reply }: CommandContext, i: number): number
   return 0;
 }
 
-/** Reads longitude and latitude from argument `i` on; false when they are none, and the error has been written. */
+/**
+ * Parses longitude and latitude from arguments `i` and `i + 1`. Writes an error and returns false if they are invalid.
+ */
 export function readPlace({ args, reply }: CommandContext, i: number, place: Place): boolean {
   const longitude = args.float(i);
   const latitude = longitude === undefined ? undefined : args.float(i + 1);
@@ -44,30 +46,33 @@ export function readPlace({ args, reply }: CommandContext, i: number, place: Pla
   return true;
 }
 
-/** Puts the place of the member that argument `i` names, in the sorted set found last, into `place`; false for none. */
+/**
+ * Finds the member named by argument `i` in the most recently found sorted set and decodes its position into `place`.
+ * Returns false if the member does not exist.
+ */
 export function findPlace(context: CommandContext, i: number, place: Place): boolean {
   if (!findMember(context, i)) return false;
   placeOfScore(context.keyspace.sortedSets.score, place);
   return true;
 }
 
-/** As C prints it by `%f`. */
+/** Formats a number like `%f` in C. */
 function sixPlaces(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   return Math.abs(value) < 1e21 ? value.toFixed(6) : `${BigInt(value)}.000000`;
 }
 
-/** Replies with a distance, with four digits behind the point. */
+/** Writes a distance with four decimal places. */
 export function replyDistance({ reply }: CommandContext, distance: number): void {
   const scaled = distance * 10_000;
   let digits = Math.round(scaled);
-  // what is in the middle of two goes to the even one
+  // Round half to even.
   if (digits - scaled === 0.5 && digits % 2 === 1) digits--;
   const fraction = String(digits % 10_000).padStart(4, '0');
   reply.bulkLatin1(`${Math.floor(digits / 10_000)}.${fraction}`);
 }
 
-/** Replies with a place as a pair. */
+/** Writes a position as a longitude and latitude pair. */
 export function replyPlace({ reply }: CommandContext, { longitude, latitude }: Place): void {
   reply.array(2);
   reply.longDouble(longitude);

@@ -1,20 +1,20 @@
 /**
- * Places on earth as scores of a sorted set. Longitude and latitude are cut into 2^26 steps each, and the bits of the
- * two numbers stand in turn in one of 52 bits, longitude first. So places with the same leading bits are in one
- * rectangle, a cell, and a cell is a range of scores. The arithmetic is that of Redis, operation by operation: its
- * scores and digits are the same.
+ * Encodes geographic positions as sorted-set scores. Longitude and latitude are each quantized to 2^26 steps, and their
+ * bits are interleaved into a 52-bit number, longitude first. Positions with the same leading bits are therefore in one
+ * rectangle, called a cell, and each cell is a range of scores. The arithmetic follows Redis operation by operation, so
+ * scores and printed digits are identical.
  */
 
 export const MOST_LONGITUDE = 180;
-/** Web maps end here: the earth is a square then. */
+/** The latitude limit of the Web Mercator projection, at which the map is a square. */
 export const MOST_LATITUDE = 85.05112878;
-/** Steps in a score, as a power of two. */
+/** The number of bits per coordinate in a score. */
 export const FULL_DEPTH = 26;
 const FULL_STEPS = 2 ** FULL_DEPTH;
 const HALF_BITS = 13;
 const HALF_MASK = 0x1fff;
 const WORD = 2 ** 32;
-/** Geohash strings are of the whole earth. */
+/** Geohash strings cover the full latitude range. */
 const WHOLE_LATITUDE = 90;
 const ALPHABET = '0123456789bcdefghjkmnpqrstuvwxyz';
 const STRING_CHARACTERS = 11;
@@ -24,17 +24,17 @@ export interface Place {
   latitude: number;
 }
 
-/** In which of so many steps from -most to most is `degrees`? */
+/** Divides the range from `-most` to `most` into `steps` steps and returns the step that contains `degrees`. */
 export function stepOf(degrees: number, most: number, steps: number): number {
   return Math.floor(((degrees + most) / (most + most)) * steps);
 }
 
-/** The lower end of one of so many steps, in degrees. */
+/** Returns the lower bound of a step, in degrees. */
 export function stepStart(step: number, most: number, steps: number): number {
   return -most + (step / steps) * (most + most);
 }
 
-/** The score of steps of {@link FULL_DEPTH}. */
+/** Interleaves two step numbers of {@link FULL_DEPTH} bits into a score. */
 export function scoreOfSteps(x: number, y: number): number {
   const high = spread(y >>> HALF_BITS) | (spread(x >>> HALF_BITS) << 1);
   const low = spread(y & HALF_MASK) | (spread(x & HALF_MASK) << 1);
@@ -48,7 +48,7 @@ export function scoreOfPlace(longitude: number, latitude: number): number {
   );
 }
 
-/** Puts the middle of a score's cell into `place`; any score has one. */
+/** Decodes the center of a score's cell into `place`. Accepts any score. */
 export function placeOfScore(score: number, place: Place): void {
   let x: number;
   let y: number;
@@ -58,7 +58,7 @@ export function placeOfScore(score: number, place: Place): void {
     x = (gather(high >>> 1) << HALF_BITS) | gather(low >>> 1);
     y = (gather(high) << HALF_BITS) | gather(low);
   } else {
-    // no place has this score, but any number may be one
+    // No position encodes to this score, but ZADD can store any number.
     const bits = toUint64(score);
     const high = Number(bits >> 32n) | 0;
     const low = Number(bits & 0xffff_ffffn) | 0;
@@ -75,14 +75,14 @@ function middleOf(step: number, most: number): number {
   return Math.min(most, Math.max(-most, (start + end) / 2));
 }
 
-/** A double as x86-64 makes an unsigned 64-bit integer of it. */
+/** Converts a double to an unsigned 64-bit integer as x86-64 does. */
 function toUint64(value: number): bigint {
   const limit = 2 ** 63;
   if (value >= limit) return value < limit * 2 ? BigInt(value) : 0n;
   return value < -limit ? 1n << 63n : BigInt.asUintN(64, BigInt(Math.trunc(value)));
 }
 
-/** The bits of `value` (up to 16) at the even places of a word. */
+/** Moves the bits of `value` (up to 16) to the even bit positions of a word. */
 function spread(value: number): number {
   let bits = (value | (value << 8)) & 0x00ff00ff;
   bits = (bits | (bits << 4)) & 0x0f0f0f0f;
@@ -90,7 +90,7 @@ function spread(value: number): number {
   return (bits | (bits << 1)) & 0x55555555;
 }
 
-/** Undoes {@link spread}; the bits at odd places do not count. */
+/** The inverse of {@link spread}. Ignores the odd bit positions. */
 function gather(word: number): number {
   let bits = word & 0x55555555;
   bits = (bits | (bits >>> 1)) & 0x33333333;
@@ -99,7 +99,7 @@ function gather(word: number): number {
   return (bits | (bits >>> 8)) & 0xffff;
 }
 
-/** The usual geohash string: 50 bits in ten characters, and a `0`. */
+/** Returns the standard geohash string: 50 bits in ten characters, followed by `0`. */
 export function geohashString({ longitude, latitude }: Place): string {
   const bits = scoreOfSteps(
     stepOf(longitude, MOST_LONGITUDE, FULL_STEPS),

@@ -1,9 +1,9 @@
-/** How COMMAND DOCS describes the arguments that searches of places share. */
+/** COMMAND DOCS descriptions and key specs for the arguments that the geo search commands share. */
 import type { ArgumentDoc, KeySpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 
-/** Middle and shape of GEOSEARCH and GEOSEARCHSTORE. */
+/** The center and shape arguments of GEOSEARCH and GEOSEARCHSTORE. */
 export const AREA_ARGUMENTS: readonly ArgumentDoc[] = [
   {
     name: 'from',
@@ -56,7 +56,7 @@ export const ORDER_ARGUMENT: ArgumentDoc = {
 const ANY: ArgumentDoc = { name: 'any', type: 'pure-token', token: 'ANY', flags: ['optional'] };
 
 export const COUNT_ARGUMENT = countWith(ANY);
-/** GEORADIUS says since when there is ANY. */
+/** GEORADIUS also documents the version that added ANY. */
 export const GEORADIUS_COUNT_ARGUMENT = countWith({ ...ANY, since: '6.2.0' });
 
 function countWith(any: ArgumentDoc): ArgumentDoc {
@@ -74,7 +74,7 @@ export const WITH_ARGUMENTS: readonly ArgumentDoc[] = [
   { name: 'withhash', type: 'pure-token', token: 'WITHHASH', flags: ['optional'] },
 ];
 
-/** Of GEORADIUS and GEORADIUSBYMEMBER, whose keys are declared in this order. */
+/** The STORE and STOREDIST options of GEORADIUS and GEORADIUSBYMEMBER, which declare their key specs in this order. */
 export const STORE_ARGUMENT: ArgumentDoc = {
   name: 'store',
   type: 'oneof',

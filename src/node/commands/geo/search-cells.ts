@@ -1,6 +1,7 @@
 /**
- * The ranges of scores that a search has to look through: the cell of the middle and those of its eight neighbours
- * that the shape reaches, in the order in which Redis looks, which is that of a reply that is not sorted.
+ * Computes the score ranges that a geo search must scan: the cell that contains the center, and those of its eight
+ * adjacent cells that the shape overlaps. The cells are in the same order as in Redis, because that order determines an
+ * unsorted reply.
  */
 import { type Shape, toDegrees, toLongitude } from './distance.ts';
 import {
@@ -12,10 +13,10 @@ import {
   stepStart,
 } from './position-score.ts';
 
-/** Half of the earth's circumference on a web map. */
+/** Half of the Earth's circumference in Web Mercator, in meters. */
 const HALF_ROUND = 20037726.37;
 
-/** The middle and its neighbours, as steps to the east and to the north. */
+/** The offsets of the center cell and its adjacent cells, in steps east and north. */
 const EAST = [0, 0, 0, 1, -1, 1, -1, 1, -1] as const;
 const NORTH = [0, 1, -1, 0, 0, 1, 1, -1, -1] as const;
 
@@ -35,7 +36,7 @@ export class SearchCells {
     const height = metres * (isBox ? shape.height / 2 : shape.radius);
     const width = metres * (isBox ? shape.width / 2 : shape.radius);
     const up = toDegrees(height);
-    // the side that is nearer to a pole has more degrees
+    // The side nearer to a pole spans more degrees of longitude.
     const across = toLongitude(width, latitude < 0 ? latitude - up : latitude + up);
     this.#west = longitude - across;
     this.#east = longitude + across;
@@ -49,12 +50,12 @@ export class SearchCells {
     this.#list(longitude, latitude, depth);
   }
 
-  /** Do the neighbours of the middle's cell hold all of the shape? */
+  /** Returns true if the center cell and its adjacent cells cover the whole shape. */
   #neighboursReach(longitude: number, latitude: number, depth: number): boolean {
     const steps = 2 ** depth;
     const x = stepOf(longitude, MOST_LONGITUDE, steps);
     const y = stepOf(latitude, MOST_LATITUDE, steps);
-    // behind the edge of the map is its other side, as in Redis
+    // The map wraps around at its edges, as in Redis.
     const north = stepStart(moved(y, 1, steps) + 1, MOST_LATITUDE, steps);
     const south = stepStart(moved(y, -1, steps), MOST_LATITUDE, steps);
     const east = stepStart(moved(x, 1, steps) + 1, MOST_LONGITUDE, steps);
@@ -66,7 +67,7 @@ export class SearchCells {
     const steps = 2 ** depth;
     const x = stepOf(longitude, MOST_LONGITUDE, steps);
     const y = stepOf(latitude, MOST_LATITUDE, steps);
-    // beyond a side that the shape does not reach nothing is to be found
+    // Skip the adjacent cells on each side that the shape does not cross.
     const isDeep = depth >= 2;
     const notSouth = isDeep && stepStart(y, MOST_LATITUDE, steps) < this.#south;
     const notNorth = isDeep && stepStart(y + 1, MOST_LATITUDE, steps) > this.#north;
@@ -80,7 +81,7 @@ export class SearchCells {
       const cellX = moved(x, EAST[i], steps);
       const cellY = moved(y, NORTH[i], steps);
       const from = scoreOfSteps(cellX * unit, cellY * unit);
-      // the largest shapes have the same cell on two sides
+      // For very large shapes, two adjacent cells can be the same cell.
       if (this.count > 1 && this.from[this.count - 1] === from) continue;
       this.from[this.count] = from;
       this.to[this.count++] = from + unit * unit;
@@ -88,17 +89,19 @@ export class SearchCells {
   }
 }
 
-/** The step next to another one; the first follows the last. The upper edge of the map is a step of its own. */
+/**
+ * Returns the adjacent step, wrapping from the last step to the first. The upper edge of the map is a separate step.
+ */
 function moved(step: number, by: number, steps: number): number {
   return by === 0 ? step : (step + by + steps) % steps;
 }
 
-/** How deep cells may be so that a circle is, mostly, not wider than one. */
+/** Estimates the greatest depth at which a circle of this radius usually fits in one cell. */
 function depthFor(metres: number, latitude: number): number {
   if (metres === 0) return FULL_DEPTH;
   let depth = -1;
   for (let reach = metres; reach < HALF_ROUND; reach *= 2) depth++;
-  // cells are narrow near the poles
+  // Cells are narrower near the poles.
   const north = Math.abs(latitude);
   if (north > 66) depth--;
   if (north > 80) depth--;

@@ -1,18 +1,23 @@
-/** The arguments of GEOSEARCH, GEORADIUS and their kin, in the order in which Redis complains of them. */
+/**
+ * Parses the arguments of GEOSEARCH, GEORADIUS and related commands. Errors are detected in the same order as in Redis.
+ */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { Shape } from './distance.ts';
 import { findPlace, metresOfUnit, readPlace } from './position-arguments.ts';
 
-/** What a command of the family is. */
+/** Describes the syntax of one geo search command. */
 export interface SearchForm {
-  /** What stands behind the key: a place or a member, with a radius; or all of it as options. */
+  /**
+   * How the center is given: as a position or a member after the key, followed by a radius, or entirely through
+   * options.
+   */
   readonly middle: 'place' | 'member' | 'options';
-  /** The argument with the key that is searched. */
+  /** The argument index of the key to search. */
   readonly sourceAt: 1 | 2;
-  /** `STORE key` and `STOREDIST key` are options. */
+  /** The command accepts `STORE key` and `STOREDIST key`. */
   readonly mayStore?: true;
-  /** The result goes to the key of argument 1. */
+  /** The result is stored in the key in argument 1. */
   readonly stores?: true;
 }
 
@@ -30,19 +35,19 @@ export class SearchOptions {
   withScore = false;
   withPlace = false;
   order: 'asc' | 'desc' | null = null;
-  /** 0 for all. */
+  /** The maximum number of results. 0 means no limit. */
   count = 0;
-  /** The first that are found suffice. */
+  /** Stop as soon as `count` results are found, even if they are not the nearest. */
   any = false;
-  /** The argument with the key for the result; 0 for none. */
+  /** The argument index of the destination key, or 0 if there is none. */
   storeAt = 0;
   storesDistance = false;
   #hasMiddle: 'member' | 'place' | null = null;
   #hasShape: 'circle' | 'box' | null = null;
 
   /**
-   * Reads all arguments. False when one is wrong, and the error has been written.
-   * @param isThere the key that is searched was found, and is open.
+   * Parses all arguments. Writes an error and returns false if one is invalid.
+   * @param isThere true if the source key exists and is the currently open sorted set.
    */
   read(context: CommandContext, form: SearchForm, isThere: boolean): boolean {
     this.#reset(form);
@@ -58,7 +63,7 @@ export class SearchOptions {
       context.reply.error(error);
       return false;
     }
-    // the nearest are wanted, unless any are
+    // COUNT without ANY returns the nearest results, so it implies sorting.
     if (this.count > 0 && !this.any) this.order ??= 'asc';
     return true;
   }
@@ -77,7 +82,7 @@ export class SearchOptions {
     this.#hasShape = null;
   }
 
-  /** What stands at fixed places; returns where the options begin, -1 after an error. */
+  /** Parses the positional arguments. Returns the index of the first option, or -1 after an error. */
   #readMiddle(context: CommandContext, { middle, sourceAt }: SearchForm, isThere: boolean): number {
     if (middle === 'options') return sourceAt + 1;
     if (middle === 'place') {
@@ -88,7 +93,7 @@ export class SearchOptions {
     return 5;
   }
 
-  /** Reads the option at argument `i`; returns where the next one is, -1 after an error. */
+  /** Parses the option at argument `i`. Returns the index of the next option, or -1 after an error. */
   #readOption(context: CommandContext, form: SearchForm, i: number, isThere: boolean): number {
     const { args, reply } = context;
     const left = args.count - i - 1;
@@ -130,7 +135,7 @@ export class SearchOptions {
     return true;
   }
 
-  /** The middle and the shape of GEOSEARCH. */
+  /** Parses the center and shape options of GEOSEARCH. */
   #readSearchOption(context: CommandContext, i: number, isThere: boolean): number {
     const { args, reply } = context;
     const left = args.count - i - 1;
@@ -196,7 +201,7 @@ export class SearchOptions {
     return metres > 0;
   }
 
-  /** The error in the options as a whole; '' for none. */
+  /** Returns the error for an invalid combination of options, or '' if there is none. */
   #complaint({ args }: CommandContext, form: SearchForm): string {
     if (this.storeAt > 0 && (this.withDistance || this.withScore || this.withPlace)) {
       return ERRORS.geoStoreWith(

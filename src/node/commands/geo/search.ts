@@ -1,4 +1,7 @@
-/** Searches of places: what is within a circle or a rectangle, sorted by distance, replied or stored. */
+/**
+ * Shared implementation of the geo searches: finds the members inside a circle or rectangle, sorts them by distance,
+ * and returns or stores them.
+ */
 import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
@@ -13,16 +16,16 @@ import { SearchCells } from './search-cells.ts';
 import { type SearchForm, SearchOptions } from './search-options.ts';
 
 const INITIAL_RESULTS = 64;
-/** So many are sorted by insertion. */
+/** Up to this many results are sorted with insertion sort. */
 const MOST_INSERTED = 32;
-/** Arrays for more results than this are given back. */
+/** Result arrays larger than this are freed after the search. */
 const KEPT_RESULTS = 4096;
 
 const options = new SearchOptions();
 const cells = new SearchCells();
 const place: Place = { longitude: 0, latitude: 0 };
 
-// What was found: members, scores and distances by the same numbers.
+// The results, as parallel arrays of members, scores and distances.
 const members = new MemberBuffer();
 let scores = new Float64Array(INITIAL_RESULTS);
 let distances = new Float64Array(INITIAL_RESULTS);
@@ -46,7 +49,7 @@ export function search(context: CommandContext, form: SearchForm): void {
   members.release();
 }
 
-/** Finds what is within the shape, cell by cell. */
+/** Collects the members inside the shape, cell by cell. */
 function gather({ keyspace }: CommandContext): void {
   const { sortedSets } = keyspace;
   const { shape } = options;
@@ -86,7 +89,7 @@ function twiceAsLong(array: Float64Array): Float64Array<ArrayBuffer> {
   return longer;
 }
 
-/** The numbers of the results that are wanted, in their order. */
+/** Returns the indexes of the requested results, in reply order. */
 function ordered(): Int32Array {
   const order = new Int32Array(members.count);
   for (let i = 0; i < order.length; i++) order[i] = i;
@@ -98,7 +101,7 @@ function ordered(): Int32Array {
   return options.count > 0 ? order.subarray(0, options.count) : order;
 }
 
-/** Sorts by insertion: a comparison is no call then. */
+/** Insertion sort, which avoids a function call per comparison. */
 function sortFew(order: Int32Array, sign: number): void {
   for (let i = 1; i < order.length; i++) {
     const result = order[i];
@@ -127,7 +130,7 @@ function replyResults(context: CommandContext, order: Int32Array): void {
   }
 }
 
-/** The results become the key that was named for them, whatever that was; replies how many they are. */
+/** Replaces the destination key, whatever its type, with the results and replies with their count. */
 function store(context: CommandContext, order: Int32Array, event: KeyEvent): void {
   const { args, keyspace, reply } = context;
   const { bytes } = args;

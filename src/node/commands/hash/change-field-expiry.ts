@@ -1,4 +1,4 @@
-/** What HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT do. */
+/** Shared implementation of HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT, which set the expiry of hash fields. */
 import type { TimeForm } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
@@ -7,7 +7,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { expireField, findFieldAnew, firstFieldAt, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields } from './find-hash.ts';
 
-// What is answered for each field.
+// The reply codes for each field.
 const NO_FIELD = -2;
 const NOT_ALLOWED = 0;
 const UPDATED = 1;
@@ -16,7 +16,7 @@ const DELETED = 2;
 const CONDITIONS = ['NX', 'XX', 'GT', 'LT'] as const;
 type Condition = (typeof CONDITIONS)[number];
 
-/** As COMMAND DOCS describes it. */
+/** The condition argument, for COMMAND DOCS. */
 export const CONDITION_ARGUMENT: ArgumentDoc = {
   name: 'condition',
   type: 'oneof',
@@ -66,13 +66,13 @@ function conditionAt(args: Arguments, i: number): Condition | undefined {
   return CONDITIONS.find((one) => args.equalsIgnoreCase(i, one));
 }
 
-/** The second where the two go together, as in Valkey: XX with GT or LT. */
+/** Returns the second condition if it can be combined with the first. As in Valkey, only XX combines with GT or LT. */
 function furtherCondition(first?: Condition, second?: Condition): Condition | undefined {
   const other = first === 'XX' ? second : second === 'XX' ? first : undefined;
   return other === 'GT' || other === 'LT' ? second : undefined;
 }
 
-/** No expiry (0) counts as the latest. */
+/** Evaluates the condition. No expiry (0) counts as later than any time. */
 function allows(condition: Condition | undefined, current: number, wanted: number): boolean {
   switch (condition) {
     case 'NX':

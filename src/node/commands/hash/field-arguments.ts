@@ -1,12 +1,14 @@
-/** What the commands on the expiry of fields have in common: `FIELDS count field…`, times, and changing one field. */
+/**
+ * Helpers for the hash field expiry commands: parse `FIELDS count field…` and times, and set the expiry of one field.
+ */
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { TimeForm } from '#node/commands/expiry.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/** The latest expiry of a field, in milliseconds since the epoch: that of Redis. */
+/** The maximum expiry time of a field, in milliseconds since the epoch. Redis has the same limit. */
 const LATEST_MS = 2 ** 46 - 1;
 
-/** As COMMAND DOCS describes `FIELDS count field…`. */
+/** The `FIELDS count field…` argument, for COMMAND DOCS. */
 export const FIELDS_ARGUMENT: ArgumentDoc = {
   name: 'fields',
   type: 'block',
@@ -18,8 +20,8 @@ export const FIELDS_ARGUMENT: ArgumentDoc = {
 };
 
 /**
- * The argument with the first field, when `FIELDS` stands at argument `at` and the count behind it fits; 0 with the
- * error written.
+ * Checks that argument `at` is `FIELDS` and is followed by the correct count. Returns the index of the first field, or
+ * 0 after writing an error.
  */
 export function firstFieldAt(
   { args, reply }: CommandContext,
@@ -34,7 +36,7 @@ export function firstFieldAt(
   return 0;
 }
 
-/** Argument `i` as the time when a field expires; undefined with the error written. */
+/** Parses argument `i` as a field's expiry time. Writes an error and returns undefined if it is invalid. */
 export function readFieldTime(
   { args, keyspace, reply }: CommandContext,
   i: number,
@@ -47,13 +49,13 @@ export function readFieldTime(
     return undefined;
   }
   const time = given * (unit === 'seconds' ? 1000 : 1) + (relative ? keyspace.nowMs : 0);
-  // 0 would mean never
+  // Avoid 0, which means no expiry.
   if (time <= LATEST_MS) return Math.max(1, time);
   reply.error(ERRORS.invalidExpire(command));
   return undefined;
 }
 
-/** Gives the field of argument `i`, which is there, an expiry, or deletes it when that is past. */
+/** Sets the expiry of the existing field in argument `i`, or deletes the field if the time has passed. */
 export function expireField(
   { args, keyspace }: CommandContext,
   i: number,
@@ -73,7 +75,10 @@ export function expireField(
   return 'updated';
 }
 
-/** Goes to the field of argument `i` in the key of argument 1, whatever has changed; false when it is not there. */
+/**
+ * Looks up the key in argument 1 again, because it may have changed, and then finds the field in argument `i`. Returns
+ * false if either is missing.
+ */
 export function findFieldAnew({ args, keyspace }: CommandContext, i: number): boolean {
   const { bytes } = args;
   if (keyspace.peek(bytes, args.start(1), args.end(1)) !== 'hash') return false;

@@ -12,12 +12,12 @@ function start(): { host: TestHost; client: TestClient; call: (line: string) => 
   return { host, client, call: (line) => client.send(...line.split(' ')) };
 }
 
-/** A reply of integers, without its protocol. */
+/** Returns the elements of an integer array reply, separated by spaces. */
 function integers(reply: string): string {
   return reply.split('\r\n').slice(1, -1).join(' ');
 }
 
-test('HEXPIRE and its kin: times, conditions and what is answered for each field', () => {
+test('the HEXPIRE family applies times and conditions and returns a code for each field', () => {
   const { host, call } = start();
   call('HSET h a 1 b 2 c 3');
   expect(integers(call('HEXPIRE h 100 FIELDS 3 a b none'))).toBe(':1 :1 :-2');
@@ -48,7 +48,7 @@ test('HEXPIRE and its kin: times, conditions and what is answered for each field
   }
 });
 
-test('what sets a field takes its expiry away, what counts it up does not', () => {
+test('setting a field removes its expiry, and incrementing it keeps the expiry', () => {
   const { call } = start();
   const ttl = (): string => integers(call('HTTL h FIELDS 1 f'));
   call('HSETEX h EX 100 FIELDS 2 f 1 g 1');
@@ -69,7 +69,7 @@ test('what sets a field takes its expiry away, what counts it up does not', () =
   expect(call('EXISTS h')).toBe(':0\r\n');
 });
 
-test('a field that is past its time is gone for every command, and then for good', () => {
+test('an expired field is hidden from every command and is later deleted', () => {
   const { host, call } = start();
   call('HSET h a 1 b 2');
   call('HPEXPIRE h 10 FIELDS 1 a');
@@ -94,7 +94,7 @@ test('a field that is past its time is gone for every command, and then for good
   expect(call('DBSIZE')).toBe(':0\r\n');
 });
 
-test('W8: the primary logs the fields that it deletes; a replica hides them until then', () => {
+test('W8: the primary logs the deletion of expired fields, and a replica hides them until it applies that', () => {
   const { host, call } = start();
   const { keyspace } = host;
   const replica = new Keyspace({ hashSeed: [3, 4] });
@@ -132,14 +132,14 @@ test.for([
   'HPEXPIREAT h 0 LT FIELDS 1 a',
   'HGETEX h EXAT 0 FIELDS 1 a',
   'HSETEX h PXAT 0 FIELDS 1 a 1',
-])('the time 0 is past, and does not mean never: %s', (line) => {
+])('an expiry time of 0 deletes the field instead of making it persistent: %s', (line) => {
   const { call } = start();
   call('HSETEX h EX 100 FIELDS 2 a 1 b 2');
   call(line);
   expect(integers(call('HTTL h FIELDS 2 a b'))).toBe(':-2 :100');
 });
 
-test('as in Valkey, HSETEX has conditions on the key, and XX goes with GT or LT', () => {
+test('as in Valkey, HSETEX accepts conditions on the key, and XX combines with GT or LT', () => {
   const { call } = start();
   expect(call('HSETEX h XX FIELDS 1 a 1')).toBe(':0\r\n');
   expect(call('HSETEX h NX EX 100 FIELDS 1 a 1')).toBe(':1\r\n');

@@ -1,14 +1,11 @@
-/** Going to a key that must hold a hash, and to its fields. */
+/** Helpers for hash commands that look up a hash and read or set its fields. */
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import { sizeOfFound } from '#node/commands/value-size.ts';
 import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/**
- * Goes to the hash that argument 1 names. 'refused': the key holds another type, and the error has been
- * written.
- */
+/** Looks up the hash named by argument 1. Writes an error and returns 'refused' if the key has another type. */
 export function findHash(context: CommandContext): 'found' | 'none' | 'refused' {
   const { args, keyspace } = context;
   const type = keyspace.find(args.bytes, args.start(1), args.end(1));
@@ -18,22 +15,25 @@ export function findHash(context: CommandContext): 'found' | 'none' | 'refused' 
   return 'refused';
 }
 
-/** Goes to the field that argument `i` names, in the hash found last. */
+/** Finds the field named by argument `i` in the most recently found hash. */
 export function findField({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.hashes.find(args.bytes, args.start(i), args.end(i));
 }
 
-/** Writes the field that the hash stands on as a bulk string. */
+/** Writes the name of the current field as a bulk string. */
 export function replyField({ keyspace, reply }: CommandContext): void {
   reply.bulkRange(keyspace.hashes.field);
 }
 
-/** Writes the value of the field that the hash stands on as a bulk string. */
+/** Writes the value of the current field as a bulk string. */
 export function replyFieldValue({ keyspace, reply }: CommandContext): void {
   reply.bulkRange(keyspace.hashes.value);
 }
 
-/** Sets the field of argument `fieldAt` to argument `valueAt` in the key of argument 1; true when it is new. */
+/**
+ * Sets the field in argument `fieldAt` to argument `valueAt`, in the key in argument 1. Returns true if the field is
+ * new.
+ */
 export function setField(
   { args, keyspace }: CommandContext,
   fieldAt: number,
@@ -59,7 +59,10 @@ export function setField(
   );
 }
 
-/** Sets the field of argument `fieldAt` in the key of argument 1 to value[start, end), with an expiry (0: none). */
+/**
+ * Sets the field in argument `fieldAt` to value[start, end), in the key in argument 1. An `expiresAtMs` of 0 means no
+ * expiry.
+ */
 export function setFieldTo(
   { args, keyspace }: CommandContext,
   fieldAt: number,
@@ -82,8 +85,8 @@ export function setFieldTo(
 }
 
 /**
- * May a field of the hash of argument 1 get an expiry? The first expiry copies the whole hash. Returns false with the
- * error written.
+ * Checks that there is enough memory to give a field of the hash in argument 1 an expiry, because the first expiry
+ * copies the whole hash. Writes an error and returns false otherwise.
  */
 export function mayExpireFields(context: CommandContext): boolean {
   const { args, keyspace } = context;

@@ -15,7 +15,7 @@ test('a hash becomes a hashtable above 512 fields or 64 bytes, and stays one', (
   expect(encoding()).toBe('hashtable');
 });
 
-test('HRANDFIELD draws without repetition, or with it when the count is negative', () => {
+test('HRANDFIELD returns distinct fields, and allows repeats if the count is negative', () => {
   const engine = new Engine();
   for (let i = 0; i < 20; i++) engine.call('HSET', 'h', `f${i}`, 'v');
   const draw = (count: string): string[] =>
@@ -36,7 +36,7 @@ test('HRANDFIELD draws without repetition, or with it when the count is negative
   expect(draw('-50').length).toBe(50);
 });
 
-test('W9: HRANDFIELD does not fill the memory', () => {
+test('W9: HRANDFIELD rejects a count that would exhaust memory', () => {
   const engine = new Engine();
   engine.call('HSET', 'h', 'f', 'v');
   expect(engine.call('HRANDFIELD', 'h', '-4611686018427387903')).toBe(
@@ -56,12 +56,12 @@ test('pairs are nested in RESP3 and flat in RESP2', () => {
   expect(engine.call('HGETALL', 'h')).toBe('%1\r\n$1\r\nf\r\n$1\r\nv\r\n');
 });
 
-test('the key goes with its last field', () => {
+test('deleting the last field deletes the key', () => {
   const engine = new Engine();
   engine.call('HSET', 'h', 'f', 'v', 'g', 'v');
   expect(engine.call('HDEL', 'h', 'f', 'g', 'x')).toBe(':2\r\n');
   expect(engine.call('EXISTS', 'h')).toBe(':0\r\n');
-  // what went is kept until that is committed
+  // Deleted data is kept in memory until the deletion is committed.
   engine.keyspace.committed(1);
   expect(engine.keyspace.memoryBytes).toBe(0);
 });

@@ -1,4 +1,4 @@
-/** HDEL: removes fields. */
+/** Implements HDEL, which removes fields from a hash. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash } from './find-hash.ts';
@@ -15,7 +15,7 @@ function run(context: CommandContext): void {
   const start = args.start(1);
   const end = args.end(1);
   let deleted = 0;
-  // when the last field goes, so does the key, and the rest are not found
+  // Deleting the last field deletes the key, so any remaining fields are not found.
   for (let i = 2; i < args.count; i++) {
     if (keyspace.hashes.delete(bytes, start, end, bytes, args.start(i), args.end(i))) deleted++;
   }
@@ -28,7 +28,7 @@ export const hdel: CommandSpec = {
   arity: -3,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Removes fields; the hash goes with the last one.',
+  summary: 'Removes fields from a hash, and deletes the key if no field remains.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HEXISTS: whether a field is there. */
+/** Implements HEXISTS, which checks whether a hash has a field. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash } from './find-hash.ts';
 
@@ -13,7 +13,7 @@ export const hexists: CommandSpec = {
   arity: 3,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Whether a hash has a field.',
+  summary: 'Checks whether a hash has a field.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],
