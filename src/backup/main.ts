@@ -1,17 +1,17 @@
 /**
- * The program of a courier: a file with a task in, lines of JSON out (catalog/task.ts). Exit status 1: it could not
- * be done; 2: there is no task.
+ * Entry point of a backup job. It reads a task from a file and writes reports as JSON lines (catalog/task.ts). It exits
+ * with status 1 if the task failed, and 2 if no task file was given.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Report, Task } from './catalog/task.ts';
 import { run } from './job/run-task.ts';
 
-/** Where Kubernetes looks for a container's last words. */
+/** Kubernetes reads a container's termination message from this file. */
 const LAST_WORDS = '/dev/termination-log';
 
 const [path] = process.argv.slice(2);
 if (path === undefined) {
-  process.stderr.write('which task? give its file\n');
+  process.stderr.write('missing argument: the path of the task file\n');
   process.exit(2);
 }
 const task = JSON.parse(readFileSync(path, 'utf8')) as Task;

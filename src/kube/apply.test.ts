@@ -45,7 +45,7 @@ function writes(): string[] {
   return server.requests.filter(({ method }) => method !== 'GET').map(({ method }) => method);
 }
 
-test('an object is created, left alone while it is right, and changed when it is not', async () => {
+test('an object is created, skipped while it matches, and updated when it differs', async () => {
   const ours = ownedBy('owner-1');
   const first = await applier.apply(desired('1'), undefined, ours);
   const second = await applier.apply(desired('1'), undefined, ours);
@@ -61,7 +61,7 @@ test('an object is created, left alone while it is right, and changed when it is
   expect(request.query.get('fieldManager')).toBe('holdfast-operator');
 });
 
-test('an object that belongs to someone else is never written: NameTaken', async () => {
+test('an object with another owner is never written and causes NameTaken', async () => {
   const { ownerReferences: _, ...metadata } = desired('theirs').metadata;
   server.put(COLLECTION, { ...desired('theirs'), metadata });
   const failure = await applier
@@ -71,7 +71,7 @@ test('an object that belongs to someone else is never written: NameTaken', async
   expect(writes()).toEqual([]);
 });
 
-test('a status is written only when it differs, against the version that was read', async () => {
+test('a status is written only if it differs, conditional on the resourceVersion that was read', async () => {
   const stored = server.put('/apis/holdfast.dev/v1alpha1/namespaces/app/memoryclusters', {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'MemoryCluster',
@@ -100,7 +100,7 @@ test.each([
   expect(mergePatch(before, mergeDifference(before, cleaned))).toEqual(cleaned);
 });
 
-test('a request that is never answered ends at its deadline', async () => {
+test('a request without a response fails at its deadline', async () => {
   server.fault = () => 'handled';
   const failure = await client
     .request({ method: 'GET', path: `${COLLECTION}/shop-map`, deadlineMs: 50 })

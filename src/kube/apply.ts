@@ -1,6 +1,6 @@
 /**
- * Writes of owned objects: server-side apply with one field manager, only where something would change,
- * never over an object that is not ours. And status patches, only on a difference.
+ * Writes the operator's objects by server-side apply with one field manager. It writes only if something would change,
+ * and never overwrites an object with another owner. It also patches a status if it differs.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from './client.ts';
@@ -18,10 +18,10 @@ export const STATUS_FIELD_MANAGER = 'holdfast-operator-status';
 
 export type ApplyOutcome = 'created' | 'changed' | 'unchanged';
 
-/** Says whether a live object is ours to write. */
+/** Returns true if the operator owns the live object and may write it. */
 export type OwnershipTest = (live: KubeObject) => boolean;
 
-/** Ownership by controller reference: the usual test. */
+/** The usual ownership test, by controller reference. */
 export function ownedBy(uid: string): OwnershipTest {
   return (live) =>
     live.metadata.ownerReferences?.some(
@@ -29,7 +29,7 @@ export function ownedBy(uid: string): OwnershipTest {
     ) === true;
 }
 
-/** With the uid, an object that took the place of the one that was seen is a conflict. */
+/** A metadata patch. `uid` makes it conflict if the object was replaced by another one with the same name. */
 export interface MetadataPatch
   extends Pick<ObjectMeta, 'annotations' | 'ownerReferences' | 'finalizers' | 'resourceVersion'> {
   readonly uid: string;
@@ -57,15 +57,15 @@ export class Applier {
   }
 
   /**
-   * Makes the live object have the fields of `desired`. `live` is what a cache holds (undefined: the cache
-   * has none; the server is asked). Throws {@link NameTakenError} when the live object is not `ours`.
+   * Updates the live object to have the fields of `desired`. `live` is the cached object; if it is undefined, the
+   * object is read from the API server. Throws {@link NameTakenError} if the live object fails the `ours` test.
    */
   async apply(
     desired: KubeObject,
     live: KubeObject | undefined,
     ours: OwnershipTest,
   ): Promise<{ outcome: ApplyOutcome; object: KubeObject }> {
-    invariant(isKindName(desired.kind), `kind ${desired.kind} is one of ours`);
+    invariant(isKindName(desired.kind), `kind ${desired.kind} is a known kind`);
     const { name, namespace = '' } = desired.metadata;
     const present = live ?? (await this.#find(desired.kind, namespace, name));
     if (present !== undefined && !ours(present)) {
@@ -82,7 +82,7 @@ export class Applier {
     }
     const uid = present?.metadata.uid;
     const body: KubeObject =
-      // With the uid, an object that was deleted meanwhile is a conflict, not made anew unseen.
+      // With the uid, an object that was deleted meanwhile causes a conflict instead of being silently recreated.
       uid === undefined ? desired : { ...desired, metadata: { ...desired.metadata, uid } };
     const object = await this.#client.request<KubeObject>({
       method: 'PATCH',
@@ -97,14 +97,14 @@ export class Applier {
   }
 
   /**
-   * Writes `status` of `object` when it differs from the one that `object` carries. A conflict with a newer
-   * object is thrown: the next look has it.
+   * Writes `status` if it differs from the status of `object`. Throws on a conflict with a newer version, which the
+   * next reconcile sees.
    */
   async patchStatus(
     object: KubeObject,
     status: Readonly<Record<string, unknown>>,
   ): Promise<boolean> {
-    invariant(isKindName(object.kind), `kind ${object.kind} is one of ours`);
+    invariant(isKindName(object.kind), `kind ${object.kind} is a known kind`);
     const wanted: unknown = JSON.parse(JSON.stringify(status));
     if (isDeepStrictEqual(wanted, fieldAt(object, 'status'))) return false;
     const { name, namespace = '', resourceVersion } = object.metadata;
@@ -122,7 +122,7 @@ export class Applier {
     return true;
   }
 
-  /** Changes metadata of an object by a merge patch: a null removes a label, a list is replaced whole. */
+  /** Changes an object's metadata with a merge patch: null removes a label, and a list is replaced entirely. */
   async patchMetadata(
     kind: KindName,
     namespace: string,
@@ -140,7 +140,7 @@ export class Applier {
     return object;
   }
 
-  /** Changes fields of an object that we have made, and that is not applied again. */
+  /** Patches the spec of an object that the operator created and does not apply again. */
   async patchSpec(
     kind: KindName,
     namespace: string,
@@ -157,7 +157,7 @@ export class Applier {
     this.#observer.applied(kind, 'changed');
   }
 
-  /** Asks for the pod to be evicted; false when a disruption budget does not allow it now. */
+  /** Requests the pod's eviction. Returns false if a disruption budget currently forbids it. */
   async evict(namespace: string, name: string, uid: string): Promise<boolean> {
     try {
       return await this.#client.evict(namespace, name, uid);
@@ -177,7 +177,7 @@ export class Applier {
   }
 }
 
-/** Does `live` belong to an object of the same kind and name as the owner of `desired`, but an earlier one? */
+/** True if `live` belongs to an earlier object with the same kind and name as the owner of `desired`. */
 export function isLeftover(live: KubeObject, desired: KubeObject): boolean {
   const owner = controllerOf(live);
   const ours = controllerOf(desired);

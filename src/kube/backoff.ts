@@ -1,9 +1,12 @@
-/** Waiting times with jitter, so that many failures at once do not come back at once. */
+/** Computes retry delays with jitter, so that simultaneous failures are not retried simultaneously. */
 
-/** A number in [0, 1). */
+/** Returns a number in [0, 1). */
 export type Random = () => number;
 
-/** Doubling from `firstMs` to `mostMs` with full jitter in the upper half; reset on success. */
+/**
+ * Exponential backoff that doubles from `firstMs` up to `mostMs`. Each delay is random between 50% and 100% of that
+ * value. Reset it on success.
+ */
 export class Backoff {
   readonly #firstMs: number;
   readonly #mostMs: number;
@@ -16,7 +19,7 @@ export class Backoff {
     this.#random = random;
   }
 
-  /** How many times {@link nextMs} was asked since the last reset. */
+  /** The number of {@link nextMs} calls since the last reset. */
   get failures(): number {
     return this.#failures;
   }
@@ -33,7 +36,7 @@ export class Backoff {
   }
 }
 
-/** `ms` give or take `fraction` of it. */
+/** Returns `ms`, randomly changed by up to `fraction` of it in either direction. */
 export function jittered(ms: number, fraction = 0.2, random: Random = Math.random): number {
   return Math.round(ms * (1 - fraction + 2 * fraction * random()));
 }

@@ -1,18 +1,18 @@
 /**
- * What a Reflector has seen of one kind: objects by key, with indexes. Objects are shared and must not be
- * changed. Managed fields are kept only for our own field manager, which apply compares.
+ * Caches the objects of one kind that a Reflector has seen, by key and by index. The objects are shared and must not be
+ * modified. Managed fields are kept only for the operator's field manager, because apply compares them.
  */
 import { invariant } from '#base/invariant.ts';
 import { keyOf } from './object.ts';
 import type { KubeObject } from './object.ts';
 
-/** The index entries of an object. */
+/** Returns the index values of an object. */
 export type Indexer = (object: KubeObject) => readonly string[];
 
 /** Field managers whose managed fields the cache keeps. */
 const KEPT_MANAGERS: ReadonlySet<string> = new Set(['holdfast-operator']);
 
-/** A copy of `object` without what nobody here reads. */
+/** Returns a copy of `object` without the managed fields that the operator never reads. */
 export function trimmed(object: KubeObject): KubeObject {
   const { managedFields, ...metadata } = object.metadata;
   const kept = managedFields?.filter(
@@ -52,7 +52,7 @@ export class Cache {
     return [...this.#objects.values()];
   }
 
-  /** Objects whose indexer `index` named `value`. */
+  /** Returns the objects that have `value` in the index named `index`. */
   by(index: string, value: string): readonly KubeObject[] {
     const entries = this.#indexes.get(index);
     invariant(entries !== undefined, `the cache has an index ${index}`);
@@ -64,7 +64,7 @@ export class Cache {
     return found;
   }
 
-  /** Stores `object`; returns what was there before. */
+  /** Stores `object` and returns the previous version. */
   set(object: KubeObject): KubeObject | undefined {
     const key = keyOf(object);
     const before = this.#objects.get(key);
@@ -81,7 +81,7 @@ export class Cache {
     return before;
   }
 
-  /** Forgets the object; returns what was there. */
+  /** Removes the object and returns it. */
   remove(key: string): KubeObject | undefined {
     const before = this.#objects.get(key);
     if (before === undefined) return undefined;

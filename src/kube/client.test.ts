@@ -7,7 +7,7 @@ const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
   addresses?.some(({ address }) => address === '::1'),
 );
 
-test.skipIf(!hasIpv6)('an API server with an IPv6 address is reached', async () => {
+test.skipIf(!hasIpv6)('the client connects to an API server with an IPv6 address', async () => {
   const server = new FakeApiServer();
   await server.start('::1');
   const client = new KubeClient({ config: server.config() });

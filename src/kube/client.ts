@@ -1,7 +1,7 @@
 /**
- * Requests to the API server: node:https with the credentials of client-node's KubeConfig. JSON in and
- * out, untouched. Every request has a deadline, since a connection to a server that is gone is
- * silent for minutes; a watch has a watchdog instead.
+ * Sends requests to the Kubernetes API server, using node:https and the credentials of client-node's KubeConfig. JSON
+ * is passed through unchanged. Every request has a deadline, because a connection to a dead server can hang for
+ * minutes. A watch has an idle timeout instead.
  */
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
@@ -17,7 +17,7 @@ import { KINDS, pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import type { KubeObject } from './object.ts';
 
-/** The types of patch that the API server takes. */
+/** The patch content types that the API server accepts. */
 export const PATCH = {
   apply: 'application/apply-patch+yaml',
   merge: 'application/merge-patch+json',
@@ -37,7 +37,7 @@ export interface RequestInput {
 export interface ListOptions {
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Objects in a page. */
+  /** The maximum number of objects in a page. */
   readonly limit?: number;
 }
 
@@ -49,13 +49,13 @@ export interface ListResult {
 export interface StreamInput {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
-  /** The stream is given up when no byte arrives for this long. */
+  /** The stream is aborted if no byte arrives for this long. */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
   readonly onLine: (line: string) => void;
 }
 
-/** Called once a request: who, what, how it ended. */
+/** Called once for each request with its method, path and HTTP status. */
 export type RequestObserver = (method: string, path: string, status: number) => void;
 
 export interface KubeClientOptions {
@@ -66,7 +66,7 @@ export interface KubeClientOptions {
   readonly onRequest?: RequestObserver;
 }
 
-/** The only way from the operator to the API server. */
+/** The client through which the operator makes all API server requests. */
 export class KubeClient {
   readonly #config: KubeConfig;
   readonly #deadlineMs: number;
@@ -86,7 +86,7 @@ export class KubeClient {
     this.#server = new URL(cluster.server);
   }
 
-  /** The object, or an {@link ApiError} with code NotFound. */
+  /** Returns the object, or rejects with an {@link ApiError} with code NotFound. */
   async get(kind: KindName, namespace: string, name: string): Promise<KubeObject> {
     return this.request<KubeObject>({ method: 'GET', path: pathOf(kind, namespace, name) });
   }
@@ -102,7 +102,7 @@ export class KubeClient {
     return { items, resourceVersion };
   }
 
-  /** The same, one page after the other: for who keeps little of objects that are large. */
+  /** Like {@link list}, but yields one page at a time, for callers that keep only a small part of large objects. */
   async *pages(
     kind: KindName,
     namespace: string,
@@ -143,9 +143,9 @@ export class KubeClient {
   }
 
   /**
-   * Deletes an object; `uid` guards against deleting a successor of the same name.
+   * Deletes an object. `uid` guards against deleting a successor with the same name.
    *
-   * @param policy what it owns goes after it, or before
+   * @param policy whether its dependents are deleted after it (Background) or before it (Foreground).
    */
   async delete(
     kind: KindName,
@@ -166,7 +166,7 @@ export class KubeClient {
     });
   }
 
-  /** Asks for the pod of that uid to be evicted; false when a disruption budget does not allow it now. */
+  /** Requests the eviction of the pod with this uid. Returns false if a disruption budget currently forbids it. */
   async evict(namespace: string, name: string, uid: string): Promise<boolean> {
     try {
       await this.request({
@@ -186,20 +186,20 @@ export class KubeClient {
     }
   }
 
-  /** The last `lines` that a pod has written. */
+  /** Returns the last `lines` lines of a pod's log. */
   async log(namespace: string, pod: string, lines: number): Promise<string> {
     const query = { tailLines: String(lines) };
     const path = pathOf('Pod', namespace, pod, 'log');
     return this.text({ method: 'GET', path, query, accept: '*/*' });
   }
 
-  /** One request; resolves to the JSON of a 2xx answer, rejects with ApiError or DeadlineError. */
+  /** Sends one request. Resolves to the JSON of a 2xx response; rejects with ApiError or DeadlineError. */
   async request<T = unknown>(input: RequestInput): Promise<T> {
     const received = await this.text(input);
     return (received === '' ? {} : JSON.parse(received)) as T;
   }
 
-  /** The same, for answers that are no JSON: logs, and what pods say by the server's proxy. */
+  /** Like {@link request}, for responses that are not JSON: logs, and pod responses through the API server's proxy. */
   async text(input: RequestInput): Promise<string> {
     const deadlineMs = input.deadlineMs ?? this.#deadlineMs;
     const body = input.body === undefined ? undefined : JSON.stringify(input.body);
@@ -222,7 +222,7 @@ export class KubeClient {
       if (expired) {
         throw new DeadlineError(
           'DeadlineExceeded',
-          `${input.method} ${input.path} did not end in ${deadlineMs} ms`,
+          `${input.method} ${input.path} timed out after ${deadlineMs} ms`,
         );
       }
       throw error;
@@ -232,8 +232,7 @@ export class KubeClient {
   }
 
   /**
-   * Reads a watch until the server ends it (resolves), an error comes or it is silent for too long
-   * (rejects). `onLine` must not throw.
+   * Reads a watch. Resolves when the server ends it; rejects on an error or an idle timeout. `onLine` must not throw.
    */
   async stream(input: StreamInput): Promise<void> {
     const abort = new AbortController();
@@ -269,7 +268,7 @@ export class KubeClient {
       if (silent) {
         throw new DeadlineError(
           'WatchSilent',
-          `${input.path} was silent for ${input.silenceMs} ms`,
+          `watch of ${input.path} received no data for ${input.silenceMs} ms`,
         );
       }
       throw error;
@@ -306,7 +305,7 @@ export class KubeClient {
       agent: this.#agentFor(credentials),
       method: input.method,
       protocol: this.#server.protocol,
-      // An IPv6 address has brackets in a URL, and none where it is dialled.
+      // An IPv6 address has brackets in a URL, but not as a host name.
       hostname: urlToHttpOptions(this.#server).hostname,
       port: this.#server.port,
       path: `${this.#server.pathname.replace(/\/$/, '')}${input.path}${query === '' ? '' : `?${query}`}`,
@@ -316,13 +315,13 @@ export class KubeClient {
     try {
       return await exchange(send, options, body, signal);
     } catch (error) {
-      // The server closed an idle connection just as we took it: nothing was read of it.
+      // The server closed an idle connection just as it was reused. It read nothing, so a retry is safe.
       if (!(error instanceof StaleSocketError)) throw error;
       return exchange(send, options, body, signal);
     }
   }
 
-  /** client-node's agent keeps no connection alive; ours does, and is remade when credentials change. */
+  /** Returns a keep-alive agent, which client-node's agent is not. It is recreated when the credentials change. */
   #agentFor(credentials: RequestOptions): RequestOptions['agent'] {
     if (this.#config.getCurrentCluster()?.proxyUrl) return credentials.agent;
     const { ca, cert, key, rejectUnauthorized, servername } = credentials;
@@ -330,7 +329,7 @@ export class KubeClient {
     for (const part of [ca, cert, key]) hash.update(JSON.stringify(part ?? null)).update('\0');
     const agentKey = hash.digest('hex');
     if (this.#agent === null || agentKey !== this.#agentKey) {
-      // A fixed pool would let one stuck watch starve requests: sockets are not limited.
+      // Sockets are not limited, because stuck watches could exhaust a fixed pool and block requests.
       const keep = { keepAlive: true, keepAliveMsecs: 10_000, maxFreeSockets: 8 };
       this.#agent =
         this.#server.protocol === 'http:'
@@ -353,14 +352,15 @@ function errorOf(response: IncomingMessage, body: string): Error {
   return apiErrorFrom(response.statusCode ?? 0, body, response.headers['retry-after'] ?? '');
 }
 
-/** A kept connection turned out to be closed. */
+/** A keep-alive connection was already closed when it was reused. */
 class StaleSocketError extends Error {
   readonly code = 'StaleSocket';
 }
 
 /**
- * Sends one request; resolves to its response. An abort destroys what is there at that time. (The `signal`
- * option of node:http destroys the socket even while it goes back to the pool, where nobody hears the error.)
+ * Sends one request and resolves to its response. An abort destroys the request or the response, whichever is active.
+ * The `signal` option of node:http is not used: it destroys the socket even while it returns to the pool, where the
+ * error has no listener.
  */
 function exchange(
   send: typeof httpsRequest,
@@ -370,22 +370,22 @@ function exchange(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) {
-      reject(new AbortedError('aborted before it was sent'));
+      reject(new AbortedError('request aborted before it was sent'));
       return;
     }
     const request = send(options, (response) => {
       signal.removeEventListener('abort', onAbort);
       const onLateAbort = (): void => {
-        response.destroy(new AbortedError('aborted while it was read'));
+        response.destroy(new AbortedError('request aborted while reading the response'));
       };
       signal.addEventListener('abort', onLateAbort, { once: true });
       response.on('close', () => signal.removeEventListener('abort', onLateAbort));
-      // An abort between two reads is an error event that no reader is there for.
+      // An abort between two reads emits an error event that would otherwise be unhandled.
       response.on('error', () => undefined);
       resolve(response);
     });
     const onAbort = (): void => {
-      request.destroy(new AbortedError('aborted before its answer'));
+      request.destroy(new AbortedError('request aborted before the response arrived'));
     };
     signal.addEventListener('abort', onAbort, { once: true });
     request.on('error', (error) => {
@@ -397,7 +397,7 @@ function exchange(
   });
 }
 
-/** We gave the request up. */
+/** The client aborted the request. */
 class AbortedError extends Error {
   readonly code = 'Aborted';
 }

@@ -1,13 +1,13 @@
 /**
- * What can go wrong between us and the API server, each with a stable `code`: the reason that the
- * server gave in its Status (`NotFound`, `Conflict`, `AlreadyExists`, `Expired`…), or one of ours.
+ * Errors of Kubernetes API requests. Each has a stable `code`: the reason in the server's Status (`NotFound`,
+ * `Conflict`, `AlreadyExists`, `Expired`…), or a code defined here.
  */
 
 /** The API server answered with an error. `code` is its reason; `status` the HTTP status. */
 export class ApiError extends Error {
   readonly code: string;
   readonly status: number;
-  /** From `Retry-After`; 0 when the server named no time. */
+  /** From `Retry-After`; 0 if the header is absent. */
   readonly retryAfterMs: number;
 
   constructor(status: number, code: string, message: string, retryAfterMs = 0) {
@@ -19,7 +19,7 @@ export class ApiError extends Error {
   }
 }
 
-/** A request did not end in time (`DeadlineExceeded`) or a watch fell silent (`WatchSilent`). */
+/** A request timed out (`DeadlineExceeded`), or a watch received no data for too long (`WatchSilent`). */
 export class DeadlineError extends Error {
   readonly code: string;
 
@@ -30,7 +30,7 @@ export class DeadlineError extends Error {
   }
 }
 
-/** An object of that name exists and is not ours: it is never applied over. */
+/** An object with that name exists and has another owner. The operator never overwrites it. */
 export class NameTakenError extends Error {
   readonly code = 'NameTaken';
   readonly kind: string;
@@ -44,17 +44,19 @@ export class NameTakenError extends Error {
   }
 }
 
-/** The object belonged to a predecessor of the same name and is about to be collected: try later. */
+/** The object belongs to a deleted owner with the same name and awaits garbage collection. Retry later. */
 export class LeftoverError extends Error {
   readonly code = 'Leftover';
 
   constructor(kind: string, objectName: string) {
-    super(`${kind} ${objectName} is left over from a predecessor and will go`);
+    super(
+      `${kind} ${objectName} is left over from a deleted owner with the same name and awaits garbage collection`,
+    );
     this.name = 'LeftoverError';
   }
 }
 
-/** The stable code of anything thrown: `code` where it is a string, else the name of the error. */
+/** Returns the stable code of any thrown value: its `code` if that is a string, otherwise its name. */
 export function errorCode(error: unknown): string {
   if (typeof error === 'object' && error !== null) {
     const { code, name } = error as { code?: unknown; name?: unknown };
@@ -69,20 +71,20 @@ export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** True when the object is not there. */
+/** True if the object does not exist. */
 export function isNotFound(error: unknown): boolean {
   return error instanceof ApiError && error.status === 404;
 }
 
-/** True when someone else was first: a stale resourceVersion or an existing name. */
+/** True if another writer was first: the resourceVersion is stale or the name exists. */
 export function isConflict(error: unknown): boolean {
   return error instanceof ApiError && error.status === 409;
 }
 
-/** What is wrong with one object, by HTTP status; others are about the connection, who asks, or how much. */
+/** HTTP statuses that concern one object. The others concern the connection, authentication or rate limits. */
 const REFUSALS: ReadonlySet<number> = new Set([400, 403, 404, 405, 413, 415, 422, 500]);
 
-/** The server answered about this one object and will not have it as it is; others may go well. */
+/** True if the server rejected this particular object. Other objects may still be accepted. */
 export function isRefusal(error: unknown): error is ApiError {
   return error instanceof ApiError && REFUSALS.has(error.status);
 }
@@ -103,7 +105,7 @@ const REASONS: Readonly<Record<number, string>> = {
   504: 'Timeout',
 };
 
-/** The error in a response of HTTP status `status` whose body may be a Kubernetes Status. */
+/** Builds the error for a response with HTTP status `status`, whose body may be a Kubernetes Status. */
 export function apiErrorFrom(status: number, body: string, retryAfter: string): ApiError {
   let reason = REASONS[status] ?? `Http${status}`;
   let message = body.slice(0, 500);
@@ -112,7 +114,7 @@ export function apiErrorFrom(status: number, body: string, retryAfter: string): 
     if (typeof parsed.reason === 'string' && parsed.reason !== '') reason = parsed.reason;
     if (typeof parsed.message === 'string') message = parsed.message;
   } catch {
-    // Not a Status: a proxy's page, or nothing. The HTTP status says enough.
+    // The body is not a Status, for example a proxy's error page. The HTTP status is enough.
   }
   const seconds = Number(retryAfter);
   const retryAfterMs = Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : 0;

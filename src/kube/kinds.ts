@@ -1,4 +1,4 @@
-/** The kinds that the operator reads or writes, and where the API server keeps them. */
+/** Lists the Kubernetes kinds that the operator reads or writes, and builds their API paths. */
 
 export interface KindInfo {
   readonly kind: string;
@@ -40,8 +40,8 @@ export function isKindName(kind: string): kind is KindName {
 }
 
 /**
- * The request path of a kind: all of it, of one namespace, of one object, of an object's subresource.
- * An empty `namespace` means all namespaces.
+ * Returns the API path of a kind, optionally narrowed to a namespace, an object and a subresource. An empty `namespace`
+ * means all namespaces.
  */
 export function pathOf(kind: KindName, namespace = '', name = '', subresource = ''): string {
   const { apiVersion, plural, namespaced } = KINDS[kind];

@@ -1,6 +1,6 @@
 /**
- * Which API server, as whom and in which namespace: read as kubectl reads it. Nothing is guessed: without a kubeconfig
- * there is an error, never a default address.
+ * Loads the kubeconfig as kubectl does, to select the API server, the credentials and the namespace. A missing
+ * kubeconfig is an error; there is no default address.
  */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -9,20 +9,20 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { errorMessage } from './errors.ts';
 
 export interface KubeConfigOptions {
-  /** A file in place of $KUBECONFIG and ~/.kube/config; '' for those. */
+  /** A file that overrides $KUBECONFIG and ~/.kube/config; '' for no override. */
   readonly kubeconfig: string;
-  /** A context in place of the current one; '' for that. */
+  /** The context to use; '' for the current context. */
   readonly context: string;
 }
 
 export interface ChosenCluster {
   readonly config: KubeConfig;
   readonly server: string;
-  /** That of the context. */
+  /** The namespace of the context. */
   readonly namespace: string;
 }
 
-/** There is no kubeconfig, or none that can be used. The message is for people. */
+/** The kubeconfig is missing or unusable. The message is meant for the user. */
 export class KubeConfigError extends Error {
   override readonly name = 'KubeConfigError';
 }
@@ -35,7 +35,7 @@ export function chooseCluster(options: KubeConfigOptions): ChosenCluster {
   if (options.context !== '') {
     if (!contexts.includes(options.context)) {
       throw new KubeConfigError(
-        `the kubeconfig has no context ${options.context}; it has: ${contexts.join(', ') || 'none'}`,
+        `the kubeconfig has no context ${options.context}; available contexts: ${contexts.join(', ') || 'none'}`,
       );
     }
     config.setCurrentContext(options.context);
@@ -62,7 +62,7 @@ function load(given: string): KubeConfig {
       return config;
     }
     throw new KubeConfigError(
-      `there is no kubeconfig: ${files.join(', ')} does not exist; name one with --kubeconfig or $KUBECONFIG`,
+      `there is no kubeconfig: ${files.join(', ')} does not exist; specify one with --kubeconfig or $KUBECONFIG`,
     );
   }
   try {
@@ -74,7 +74,7 @@ function load(given: string): KubeConfig {
   return config;
 }
 
-/** Of what several files name, the first one counts. */
+/** Merges another kubeconfig file. If several files define the same name, the first one wins. */
 function addMissing(config: KubeConfig, file: string): void {
   const next = new KubeConfig();
   next.loadFromFile(file);

@@ -1,6 +1,6 @@
 /**
- * Kubernetes objects as the API server sends them: untyped JSON under a typed head. Typed models of
- * a client library drop fields that they do not know, so none are used here.
+ * Types and accessors for Kubernetes objects as the API server sends them: typed metadata, and untyped JSON for the
+ * rest. The typed models of client libraries are not used, because they drop unknown fields.
  */
 
 /** A reference from an object to the one that owns it. */
@@ -13,7 +13,7 @@ export interface OwnerReference {
   readonly blockOwnerDeletion?: boolean;
 }
 
-/** Who wrote which fields last, as server-side apply keeps it. */
+/** The fields that one manager owns, as server-side apply records them. */
 export interface ManagedFields {
   readonly manager?: string;
   readonly operation?: string;
@@ -48,7 +48,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The value under `path` of nested JSON objects; undefined where the path ends early. */
+/** Returns the value at `path` in nested JSON objects, or undefined if the path does not exist. */
 export function fieldAt(value: unknown, ...path: readonly string[]): unknown {
   let at = value;
   for (const name of path) {
@@ -76,13 +76,13 @@ export function listAt(value: unknown, ...path: readonly string[]): readonly unk
   return Array.isArray(found) ? found : [];
 }
 
-/** `namespace/name`, the key of an object in caches and queues; just the name when cluster-wide. */
+/** Returns `namespace/name`, the key of an object in caches and queues. A cluster-scoped object's key is its name. */
 export function keyOf(object: { readonly metadata: ObjectMeta }): string {
   const { namespace, name } = object.metadata;
   return namespace === undefined || namespace === '' ? name : `${namespace}/${name}`;
 }
 
-/** The namespace and name in a {@link keyOf}. */
+/** Splits a key from {@link keyOf} into namespace and name. */
 export function splitKey(key: string): { namespace: string; name: string } {
   const slash = key.indexOf('/');
   return slash < 0

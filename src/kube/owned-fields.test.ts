@@ -4,7 +4,7 @@ import { applyNeeded } from './owned-fields.ts';
 
 const MANAGER = 'holdfast-operator';
 
-/** A StatefulSet as the API server gives it back: defaults filled in, quantities rewritten. */
+/** A StatefulSet as the API server returns it, with defaults filled in and quantities normalized. */
 function live(fieldsV1: unknown = FIELDS): KubeObject {
   return {
     apiVersion: 'apps/v1',
@@ -100,7 +100,7 @@ function desired(
   };
 }
 
-test('defaults of the server, other containers, labels and quantities are no difference', () => {
+test('server defaults, injected containers, foreign labels and normalized quantities need no apply', () => {
   expect(applyNeeded(desired(), live(), MANAGER)).toBeNull();
 });
 
@@ -114,10 +114,10 @@ test.each([
   ['a new port', desired({ ports: [{ name: 'tcp-redis', containerPort: 7000 }] }), 'ports'],
   ['a new label', desired({}, { labels: { 'holdfast.dev/cluster': 'shop', a: 'b' } }), 'labels'],
   ['a label that we set no longer', desired({}, { labels: {} }), 'holdfast.dev/cluster'],
-])('%s is a difference', (_name, object, path) => {
+])('%s needs an apply', (_name, object, path) => {
   expect(applyNeeded(object, live(), MANAGER)).toContain(path);
 });
 
-test('an object that we never applied is applied', () => {
+test('an object that the operator never applied needs an apply', () => {
   expect(applyNeeded(desired(), live(null), MANAGER)).toBe('managedFields');
 });

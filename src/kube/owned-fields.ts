@@ -1,16 +1,16 @@
 /**
- * Is a server-side apply needed? Compares what we want with the live object: every field that we set has its
- * value there, and every field that we own there (managedFields) is one that we still set. What the API
- * server adds by itself (defaults, status) plays no part, so an unchanged object is never written again.
- * Pure. The format of fieldsV1: kubernetes-sigs/structured-merge-diff, fieldpath/serialize.
+ * Decides whether a server-side apply would change an object. No apply is needed if every desired field has its value
+ * in the live object, and every field that the operator owns there (managedFields) is still desired. Fields that the
+ * API server adds (defaults, status) are ignored, so an unchanged object is never rewritten. The functions are pure.
+ * For the fieldsV1 format, see kubernetes-sigs/structured-merge-diff, fieldpath/serialize.
  */
 import { isRecord } from './object.ts';
 import type { KubeObject } from './object.ts';
 
-/** Head fields that are not applied but name the object. */
+/** Top-level fields that identify the object and are not compared. */
 const IDENTITY: ReadonlySet<string> = new Set(['apiVersion', 'kind']);
 
-/** Why an apply of `desired` over `live` would change something: a path; null when it would not. */
+/** Returns the path of a field that applying `desired` over `live` would change, or null if there is none. */
 export function applyNeeded(
   desired: KubeObject,
   live: KubeObject,
@@ -47,7 +47,7 @@ function metadataDiffers(desired: KubeObject, live: KubeObject, owned: unknown):
   return null;
 }
 
-/** The first path at which `live` lacks what `desired` says, or null. */
+/** Returns the first path at which `live` lacks a value of `desired`, or null. */
 function differs(desired: unknown, live: unknown, owned: unknown, path: string): string | null {
   if (desired === undefined) return null;
   if (Array.isArray(desired)) {
@@ -78,7 +78,7 @@ function listDiffers(
     return desired.every((item) => live.some((other) => sameLeaf(item, other))) ? null : path;
   }
   if (!keys.some((key) => key.startsWith('k:'))) {
-    // An atomic list: as a whole, in its order.
+    // An atomic list is compared as a whole, in order.
     if (desired.length !== live.length) return path;
     for (const [i, item] of desired.entries()) {
       const found = differs(item, live[i], undefined, `${path}[${i}]`);
@@ -97,7 +97,7 @@ function listDiffers(
   return null;
 }
 
-/** The first path that we own in the live object and do not want any more, or null. */
+/** Returns the first path that the operator owns in the live object but no longer sets, or null. */
 function dropped(owned: Record<string, unknown>, desired: unknown, path: string): string | null {
   for (const [key, fields] of Object.entries(owned)) {
     if (key === '.') continue;
@@ -132,7 +132,7 @@ function hasKey(item: unknown, key: string): boolean {
 
 function sameLeaf(a: unknown, b: unknown): boolean {
   if (a === b) return true;
-  // The server writes quantities in one canonical way: 1024Mi comes back as 1Gi.
+  // The server normalizes quantities: 1024Mi is returned as 1Gi.
   if (typeof a !== 'string' || typeof b !== 'string') return false;
   const left = quantity(a);
   return left !== null && left === quantity(b);

@@ -1,4 +1,4 @@
-/** Brings the content of a backup to the first voters of new shards, before they are formed. */
+/** Restores a backup by uploading it as initial snapshots to the first voters of new, unformed shards. */
 import type { RestoreTask } from '#backup/catalog/task.ts';
 import { Reshape } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
@@ -48,14 +48,14 @@ export async function restore(task: RestoreTask, store: Store, say: Say): Promis
   }
 }
 
-/** Before anything is moved, with the numbers. */
+/** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
 function refuseUnfit(
   { cluster, clusterMode, maxmemoryBytes }: RestoreTask,
   content: Content,
 ): void {
   const { furtherKeys } = content;
   if (clusterMode && furtherKeys > 0) {
-    const what = `${furtherKeys} keys are in databases 1 to 15, which only a cluster with clusterMode: false has`;
+    const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
     throw new CourierError('DoesNotFit', what);
   }
   for (const { name, slots } of cluster.shards) {
@@ -72,7 +72,7 @@ function checkFit(shard: string, bytes: number, maxmemoryBytes: number): void {
   throw new CourierError('DoesNotFit', what);
 }
 
-/** To the unit, since what is there and what is needed may be close. */
+/** Rounds up to whole MiB, because the available and the required size may be close. */
 function mebibytes(bytes: number): string {
   return `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }

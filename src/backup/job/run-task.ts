@@ -1,4 +1,4 @@
-/** Does what a task says, and says what has become of it: each report once, the last one when it is over. */
+/** Runs one task of a backup job and emits its reports. The last report contains the result. */
 import { totalsOf } from '#backup/catalog/manifest.ts';
 import type { Report, Task } from '#backup/catalog/task.ts';
 import { openStore } from '#backup/store/open.ts';
@@ -11,7 +11,7 @@ import { Progress, type Say } from './progress.ts';
 import { restore } from './restore.ts';
 import { listBackups, readManifest, readPart, removeBackup } from './stored-backups.ts';
 
-/** Never rejects: what goes wrong is a report, too. False when it could not be done. */
+/** Returns false if the task failed. Never rejects: a failure is emitted as a report. */
 export async function run(task: Task, say: Say): Promise<boolean> {
   let store: Store | null = null;
   try {
@@ -56,11 +56,11 @@ async function carryOut(task: Task, store: Store, say: Say): Promise<void> {
     case 'list':
       return say({ type: 'list', ...(await listBackups(store)) });
     default:
-      throw new Error(`${(task satisfies never as { task: string }).task} is no task`);
+      throw new Error(`unknown task ${(task satisfies never as { task: string }).task}`);
   }
 }
 
-/** Reads all of it, as a restore does. */
+/** Verifies a backup by reading all of it, as a restore does. */
 async function verify(store: Store, object: string, say: Say): Promise<void> {
   const { parts } = await readManifest(store, object);
   const progress = new Progress(say);

@@ -1,6 +1,6 @@
 /**
- * A shard as somebody who wants its content sees it: has a snapshot made, finds a member that holds it, and reads it.
- * Members may come and go meanwhile. The primary is asked for bytes only when nobody else has them.
+ * Reads a shard's content for a backup: requests a snapshot, finds a member that has it, and downloads it. Members may
+ * fail or restart in the meantime. The download uses the primary only if no other member has the file.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ByteReader } from '#base/bytes.ts';
@@ -14,17 +14,17 @@ import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import { CourierError } from './errors.ts';
 
-/** A shard that nobody answers for, or that makes no snapshot, for so long is given up. */
+/** The backup fails if a shard does not respond or creates no snapshot for this long. */
 const PATIENCE_MS = 300_000;
 const LOOK_AGAIN_MS = 250;
-/** How long others may take to have what the primary has. */
+/** How long to wait for another member to get a snapshot that only the primary has. */
 const PRIMARY_LAST_MS = 10_000;
-/** A member that does not answer for so long has left its file behind. */
+/** A download fails if its member is unreachable for this long. */
 const BREAK_MS = 30_000;
-/** What is read of a file at a time to find out what it is of. */
+/** Chunk size for reading a snapshot's header. */
 const HEAD_BYTES = 64 * 1024;
 
-/** What is asked of a member. */
+/** The admin API requests that a backup needs. */
 export type SourceClient = Pick<
   NodeClient,
   'status' | 'checkpoint' | 'snapshots' | 'snapshotPiece' | 'close'
@@ -38,11 +38,11 @@ export interface SourceFile {
 }
 
 export interface ShardFacts {
-  /** Those that it owns now. */
+  /** The slots that the shard owns now. */
   readonly slots: readonly SlotRange[];
-  /** Some leave it, or come to it, or are to leave. */
+  /** True if a slot migration from or to the shard is running or requested. */
   readonly isMoving: boolean;
-  /** What the content takes in memory. */
+  /** Memory usage of the shard's content. */
   readonly memoryBytes: number;
 }
 
@@ -61,9 +61,9 @@ function primaryOf(seen: readonly Seen[]): Seen | undefined {
 export class ShardSource {
   readonly name: string;
   readonly #clients: readonly SourceClient[];
-  /** The slots that it was formed with: it has them until its log says otherwise. */
+  /** The slots in the bootstrap record. The shard owns them until its log records a change. */
   #given: readonly SlotRange[];
-  /** In which term a primary was asked for a snapshot; who follows him knows nothing of it. */
+  /** The term in which a checkpoint was last requested. The request does not survive a failover. */
   #askedTerm = 0;
 
   constructor({ name, slots }: ShardAccess, clients: readonly SourceClient[]) {
@@ -72,7 +72,7 @@ export class ShardSource {
     this.#clients = clients;
   }
 
-  /** By the members that answer. */
+  /** Returns the shard's state according to the reachable members. */
   async facts(): Promise<ShardFacts> {
     const seen = await this.#look();
     const statuses = seen.map(({ status }) => status);
@@ -87,14 +87,14 @@ export class ShardSource {
     };
   }
 
-  /** The slots of a file with that head. What the members say may be of another moment. */
+  /** Returns the slots of the snapshot with this header. The members' current slots may differ. */
   slotsIn({ ownership }: Pick<SnapshotHead, 'ownership'>): readonly SlotRange[] {
     if (ownership.length === 0) return joined(this.#given);
     const ranges = decodeSlots(new ByteReader(ownership));
     return joined(ranges.map(({ first, last }) => [first, last]));
   }
 
-  /** The slots of a file that covers `index`, as soon as there is one. */
+  /** Waits for a snapshot that covers `index` and returns its slots. */
   async slotsAt(index: number): Promise<readonly SlotRange[]> {
     return await this.#patiently(async () => {
       const file = await this.find(index, true);
@@ -107,7 +107,7 @@ export class ShardSource {
     });
   }
 
-  /** Has the shard make a snapshot; one that covers the index has all that was acknowledged before the call. */
+  /** Requests a snapshot. One that covers the returned index has every write that was acknowledged before the call. */
   async cut(): Promise<number> {
     return await this.#patiently(async () => {
       const primary = primaryOf(await this.#look());
@@ -116,8 +116,8 @@ export class ShardSource {
   }
 
   /**
-   * A file that covers `index`, as soon as there is one.
-   * @param little is read of it: the primary may be asked as well as others
+   * Waits for a snapshot file that covers `index`.
+   * @param little true if the caller reads only a few bytes, so there is no need to avoid the primary.
    */
   async find(index: number, little = false): Promise<SourceFile> {
     let firstMs = Infinity;
@@ -136,8 +136,8 @@ export class ShardSource {
   }
 
   /**
-   * The bytes of a file, the next piece on its way while one is used. Rejects with a NodeClientError when the member is
-   * gone, or the file.
+   * Downloads a file, prefetching the next chunk while the caller uses one. Rejects with a NodeClientError if the
+   * member is unreachable or no longer has the file.
    */
   async *read({ client, index, sizeBytes }: SourceFile): AsyncIterable<Uint8Array> {
     let next = this.#piece(client, index, 0);
@@ -146,7 +146,7 @@ export class ShardSource {
       offset += bytes.length;
       if (offset < sizeBytes) {
         next = this.#piece(client, index, offset);
-        // it may be refused before anybody waits for it
+        // Prevent an unhandled rejection before the chunk is awaited.
         next.catch(() => undefined);
       }
       yield bytes;
@@ -186,7 +186,7 @@ export class ShardSource {
     }
   }
 
-  /** Null when it leads no more, or is gone: another one will. */
+  /** Requests a checkpoint. Returns null if the member is unreachable or no longer the primary. */
   async #ask({ client, status }: Seen): Promise<number | null> {
     try {
       const { index } = await client.checkpoint();
@@ -195,12 +195,15 @@ export class ShardSource {
     } catch (error) {
       if (!(error instanceof NodeClientError)) throw error;
       if (error.status !== 404) return null;
-      const what = `${status.member} is of version ${status.version}, which makes no backups`;
+      const what = `${status.member} runs version ${status.version}, which does not support backups`;
       throw new CourierError('WrongMember', what);
     }
   }
 
-  /** Who has a file that covers `index`, the best to read from first: rank 0 serves nobody, 2 serves writes. */
+  /**
+   * Returns the files that cover `index`, best source first: log members (rank 0), then replicas, then the primary
+   * (rank 2).
+   */
   async #holders(
     seen: readonly Seen[],
     index: number,
@@ -242,7 +245,7 @@ export class ShardSource {
       const result = await attempt();
       if (result !== null) return result;
       if (performance.now() > deadlineMs) {
-        const what = `shard ${this.name} made no snapshot within ${PATIENCE_MS / 1000} s; is it healthy?`;
+        const what = `shard ${this.name} created no snapshot within ${PATIENCE_MS / 1000} s; check that it is healthy`;
         throw new CourierError('NoSnapshot', what);
       }
       await sleep(LOOK_AGAIN_MS);
@@ -250,7 +253,7 @@ export class ShardSource {
   }
 }
 
-/** The same slots in as few ranges as there can be, so that equal ones look equal. */
+/** Merges adjacent ranges, so that equal sets of slots compare equal. */
 function joined(ranges: readonly SlotRange[]): readonly SlotRange[] {
   const slots: SlotRange[] = [];
   for (const [first, last] of ranges) {
@@ -261,7 +264,7 @@ function joined(ranges: readonly SlotRange[]): readonly SlotRange[] {
   return slots;
 }
 
-/** `0-5460`, or `7`. */
+/** Parses a range such as `0-5460` or `7`. */
 function rangeOf(text: string): SlotRange {
   const [first, last = first] = text.split('-').map(Number);
   return [first, last];

@@ -1,11 +1,11 @@
-/** Gives all first voters of a new shard the same seed, piece by piece, and has each of them check it. */
+/** Uploads the same initial snapshot in chunks to all first voters of a new shard, and has each of them verify it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ShardAccess } from '#backup/catalog/task.ts';
 import { MAX_PIECE_BYTES, type NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
 import { CourierError } from './errors.ts';
 
-/** A member that does not answer for so long ends the restore, which begins anew. */
+/** If a member is unreachable for this long, the restore fails and must start over. */
 const BREAK_MS = 60_000;
 const LOOK_AGAIN_MS = 250;
 
@@ -21,31 +21,34 @@ export class SeedDelivery {
     this.#clients = clients;
   }
 
-  /** The members are those that the task names, and belong to no shard yet. */
+  /** Checks that the members are those that the task names and that they belong to no shard yet. */
   async check(): Promise<void> {
     for (const [i, client] of this.#clients.entries()) {
       const { memberId, name } = this.shard.members[i];
       const status = await patiently(() => client.status());
       if (status.memberId !== memberId) {
-        throw new CourierError('WrongMember', `${name} has another disk than when this began`);
+        throw new CourierError(
+          'WrongMember',
+          `the disk of ${name} was replaced after the restore started`,
+        );
       }
       if (!status.formed) continue;
-      throw new CourierError('WrongMember', `${name} belongs to a shard already`);
+      throw new CourierError('WrongMember', `${name} already belongs to a shard`);
     }
   }
 
-  /** Of what it was given. */
+  /** The number of bytes added so far, sent or not. */
   get totalBytes(): number {
     return this.#sentBytes + this.#pendingBytes;
   }
 
-  /** Takes the next bytes, which may be changed afterwards. */
+  /** Queues a copy of the bytes, so the caller may reuse its buffer. */
   add(bytes: Uint8Array): void {
     this.#pending.push(bytes.slice());
     this.#pendingBytes += bytes.length;
   }
 
-  /** Sends what makes whole pieces, or with `all` whatever there is. */
+  /** Sends all full chunks. With `all`, also sends the remainder. */
   async send(all: boolean): Promise<void> {
     if (this.#pendingBytes < (all ? 1 : MAX_PIECE_BYTES)) return;
     const bytes = Buffer.concat(this.#pending);
@@ -62,7 +65,7 @@ export class SeedDelivery {
     this.#pendingBytes = rest.length;
   }
 
-  /** Resolves when every member has found this digest in it, and keeps it. */
+  /** Resolves when every member has verified this digest and stored the snapshot. */
   async finish(digest: string): Promise<void> {
     await Promise.all(
       this.#clients.map(async (client, i) => {
@@ -71,7 +74,10 @@ export class SeedDelivery {
           if ('digest' in answer) {
             if (answer.digest === digest) return;
             const { name } = this.shard.members[i];
-            throw new CourierError('Damaged', `${name} has got another content than was sent`);
+            throw new CourierError(
+              'Damaged',
+              `the snapshot that ${name} received differs from the one that was sent`,
+            );
           }
           await sleep(LOOK_AGAIN_MS);
         }
@@ -89,7 +95,7 @@ async function put(client: NodeClient, offset: number, piece: Uint8Array): Promi
     try {
       await client.putSeed(offset, piece);
     } catch (error) {
-      // it came, and the answer did not
+      // The chunk may have arrived even though its response was lost.
       const there = error instanceof NodeClientError && error.code === 'WrongOffset';
       if (!there || error.details['offset'] !== offset + piece.length) throw error;
     }

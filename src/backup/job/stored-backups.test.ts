@@ -1,4 +1,4 @@
-/** Cleanup in a folder that also holds other people's files. */
+/** Tests cleanup in a folder that also contains unrelated files. */
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';

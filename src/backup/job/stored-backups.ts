@@ -1,4 +1,4 @@
-/** What lies in a store: manifests, and what they name. */
+/** Reads, writes, lists and deletes the backups in a store: manifests and the parts that they name. */
 import { createHash } from 'node:crypto';
 import {
   decodeManifest,
@@ -19,9 +19,9 @@ import { SnapshotCorruptError } from '#node/snapshot/format.ts';
 import type { SnapshotReader } from '#node/snapshot/reader.ts';
 import { CourierError } from './errors.ts';
 
-/** More than a manifest of 500 shards. */
+/** Larger than a manifest of 500 shards. */
 const MOST_MANIFEST_BYTES = 4 << 20;
-/** What may be wrong with one object while others are well. */
+/** Errors that can affect one object while the others remain readable. */
 const OF_ONE_OBJECT: ReadonlySet<StoreErrorCode> = new Set([
   'Damaged',
   'Denied',
@@ -29,7 +29,7 @@ const OF_ONE_OBJECT: ReadonlySet<StoreErrorCode> = new Set([
   'Missing',
 ]);
 
-/** Rejects with the store's error, and with `Damaged` when it is no manifest. */
+/** Rejects with the store's error, or with `Damaged` if the object is not a manifest. */
 export async function readManifest(store: Store, object: string): Promise<Manifest> {
   const decoder = new TextDecoder();
   let text = '';
@@ -39,10 +39,13 @@ export async function readManifest(store: Store, object: string): Promise<Manife
   }
   const manifest = decodeManifest(text);
   if (typeof manifest !== 'string') return manifest;
-  throw new CourierError('Damaged', `${object} in ${store.place} is no backup: ${manifest}`);
+  throw new CourierError(
+    'Damaged',
+    `${object} in ${store.place} is not a valid backup: ${manifest}`,
+  );
 }
 
-/** Null when there is none of that name. */
+/** Returns null if the manifest does not exist. */
 export async function findManifest(store: Store, object: string): Promise<Manifest | null> {
   try {
     return await readManifest(store, object);
@@ -52,7 +55,7 @@ export async function findManifest(store: Store, object: string): Promise<Manife
   }
 }
 
-/** What it names is there; from now on it is a backup. */
+/** Writes the manifest, which completes the backup. All of its parts must already be stored. */
 export async function putManifest(store: Store, object: string, manifest: Manifest): Promise<void> {
   const bytes = new TextEncoder().encode(encodeManifest(manifest));
   // oxlint-disable-next-line require-await -- a store takes what comes in pieces
@@ -62,7 +65,7 @@ export async function putManifest(store: Store, object: string, manifest: Manife
   await store.create(object, bytes.length, whole());
 }
 
-/** The bytes of an object; `after` each piece was used, the next one is asked for. */
+/** Reads an object, and awaits `after` for each consumed chunk before it reads the next one. */
 export async function* paced(
   store: Store,
   object: string,
@@ -74,7 +77,7 @@ export async function* paced(
   }
 }
 
-/** The bytes of a part, which end with `Damaged` when they are not those that the manifest tells of. */
+/** Reads a part. Throws `Damaged` at the end if its checksum does not match the manifest. */
 export async function* checked(
   store: Store,
   part: Part,
@@ -85,14 +88,15 @@ export async function* checked(
     hash.update(piece);
     yield piece;
   }
-  if (hash.digest('hex') !== part.sha256) throw damaged(store, part, 'its checksum differs');
+  if (hash.digest('hex') !== part.sha256)
+    throw damaged(store, part, 'its checksum does not match the manifest');
 }
 
 export function damaged(store: Store, { object }: Part, why: string): CourierError {
   return new CourierError('Damaged', `${object} in ${store.place} is damaged: ${why}`);
 }
 
-/** Reads a part with `reader`, and compares it with what the manifest says. Rejects with `Damaged`. */
+/** Reads a part with `reader` and verifies it against the manifest. Rejects with `Damaged`. */
 export async function readPart(
   store: Store,
   part: Part,
@@ -106,10 +110,13 @@ export async function readPart(
   } catch (error) {
     throw error instanceof SnapshotCorruptError ? damaged(store, part, error.message) : error;
   }
-  throw damaged(store, part, 'it has another content');
+  throw damaged(store, part, 'its digest or record count does not match the manifest');
 }
 
-/** All backups, by name, and why others cannot be read: of a newer version, damaged, encrypted with another key. */
+/**
+ * Lists all backups by name, with a message for each unreadable one: newer version, corrupt, or encrypted with another
+ * key.
+ */
 export async function listBackups(
   store: Store,
 ): Promise<{ readonly backups: ListedBackup[]; readonly unreadable: string[] }> {
@@ -124,7 +131,7 @@ export async function listBackups(
   return { backups, unreadable };
 }
 
-/** In words; throws what is no matter of this one manifest. */
+/** Returns the message of an error that affects only this manifest. Rethrows any other error. */
 function whyUnreadable(error: unknown): string {
   const own = error instanceof StoreError && OF_ONE_OBJECT.has(error.code);
   if (own || error instanceof CourierError) return error.message;
@@ -148,7 +155,7 @@ export async function removeBackup(store: Store, object: string): Promise<void> 
   await store.remove(names);
 }
 
-/** Longer than any courier runs. */
+/** Longer than any backup job runs. */
 const ABANDONED_MS = 2 * 86_400_000;
 
 /** Deletes the old parts that no manifest names, in the cluster folder that holds the manifest `object`. */

@@ -1,9 +1,9 @@
-/** Cuts what comes into pieces of one size, a few of which are under way at a time. Memory stays flat. */
+/** Splits a stream into fixed-size chunks and sends a few of them concurrently, using bounded memory. */
 import { StoreError } from './store.ts';
 
 /**
- * Pieces of `pieceBytes`, the last one maybe smaller; none of nothing. Each is in a buffer that `nextBuffer` gave.
- * Rejects when not `sizeBytes` come.
+ * Yields chunks of `pieceBytes`, each in a buffer from `nextBuffer`. The last one may be smaller, and empty content
+ * yields none. Rejects if the content is not exactly `sizeBytes` long.
  */
 export async function* cut(
   content: AsyncIterable<Uint8Array>,
@@ -31,12 +31,12 @@ export async function* cut(
   }
   if (bytes !== sizeBytes) {
     const came = bytes > sizeBytes ? `more than ${sizeBytes}` : String(bytes);
-    throw new StoreError('Failed', `${came} bytes came for an object of ${sizeBytes}`);
+    throw new StoreError('Failed', `received ${came} bytes for an object of ${sizeBytes} bytes`);
   }
   if (buffer !== null) yield buffer.subarray(0, filled);
 }
 
-/** All of a small object. */
+/** Reads a small object into one buffer. */
 export async function gather(
   content: AsyncIterable<Uint8Array>,
   sizeBytes: number,
@@ -50,13 +50,13 @@ export async function gather(
 export interface Sending {
   readonly sizeBytes: number;
   readonly pieceBytes: number;
-  /** So many buffers of `pieceBytes` are all the memory that it takes. */
+  /** The number of buffers of `pieceBytes`, which bounds the memory usage. */
   readonly buffers: number;
-  /** Numbers are from 0. The piece is its until the promise has settled. */
+  /** Sends one chunk, numbered from 0. The buffer is not reused until the promise settles. */
   readonly send: (piece: Buffer, number: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** Sends `content` in pieces. When it rejects none is under way any more. */
+/** Sends `content` in chunks. If it rejects, no send is still in flight. */
 export async function sendInPieces(
   content: AsyncIterable<Uint8Array>,
   { sizeBytes, pieceBytes, buffers, send }: Sending,
@@ -74,7 +74,7 @@ export async function sendInPieces(
   try {
     for await (const piece of cut(content, sizeBytes, pieceBytes, nextBuffer)) {
       const sent = send(piece, number, aborting.signal).then(() => piece);
-      // it is asked for later
+      // The promise is awaited later. Prevent an unhandled rejection until then.
       sent.catch(() => undefined);
       underWay.push(sent);
       number += 1;

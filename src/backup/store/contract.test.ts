@@ -1,4 +1,4 @@
-/** What every store does, whatever is behind it. */
+/** Tests the behavior that every Store implementation must have. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
 });
 
 describe.skipIf(VERSITY === undefined)(
-  'a bucket by TLS, encrypted (needs versitygw on PATH)',
+  'a bucket over TLS, encrypted (needs versitygw on PATH)',
   () => {
     behaveAsStore(async () => placeAt(await startWithTls(), { prefix: '' }), KEY_LINE);
   },
@@ -69,7 +69,7 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
     return (await Array.fromAsync(store.list(prefix))).map(({ name }) => name);
   }
 
-  test('what is written is read, listed and removed', async () => {
+  test('an object can be written, read, listed and removed', async () => {
     expect(await names('')).toEqual([]);
     await store.create('shop/b.json', 5, pieces('he', 'llo'));
     await store.create('shop/b/1.snapshot', 0, pieces());
@@ -87,14 +87,14 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
     await expect(textOf(store.read('shop/b.json'))).rejects.toMatchObject({ code: 'Missing' });
   });
 
-  test('a large object comes back as it was, from any byte on', async () => {
+  test('a large object is read back unchanged from any offset', async () => {
     const sizeBytes = 33 * MIB + 7;
     await store.create('large/id/one', sizeBytes, noise(1, sizeBytes));
     for (const from of [0, 8 * MIB + 1, sizeBytes - 1]) {
       const expected = await digestOf(noise(1, sizeBytes), from);
       expect(await digestOf(store.read('large/id/one', from)), `from ${from}`).toBe(expected);
     }
-    // who reads may stop at any time
+    // A reader may stop at any time.
     for await (const piece of store.read('large/id/one')) {
       expect(piece.length).toBeGreaterThan(0);
       break;
@@ -102,7 +102,7 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
   });
 
   test.each([1, 10 * MIB])(
-    'of two who write a name with %i bytes one loses, and the other one stays',
+    'of two concurrent writes of %i bytes to one name, one fails and the other is kept',
     async (sizeBytes) => {
       const name = `race/id/${sizeBytes}`;
       const write = (seed: number) => store.create(name, sizeBytes, noise(seed, sizeBytes));
@@ -115,7 +115,7 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
   );
 
   test.each([2, 10 * MIB])(
-    'of %i bytes that do not come whole nothing is left',
+    'a failed or wrongly sized write of %i bytes leaves no object',
     async (sizeBytes) => {
       async function* broken(): AsyncIterable<Uint8Array> {
         yield* noise(1, sizeBytes - 1);
@@ -134,7 +134,7 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
     },
   );
 
-  test('a name leads nowhere else', async () => {
+  test('invalid names, including names outside the store, are rejected', async () => {
     for (const name of ['../a', '/etc/passwd', 'a//b', '.hidden', 'a/..', '']) {
       await expect(store.create(name, 1, pieces('1'))).rejects.toThrow('is no name of an object');
       await expect(textOf(store.read(name))).rejects.toThrow('is no name of an object');

@@ -1,4 +1,6 @@
-/** An encrypted object, as FORMAT.md has it: a header, and frames that are good only where they stand. */
+/**
+ * Implements the encrypted object format of FORMAT.md: a header, then frames that are valid only at their own position.
+ */
 import {
   createCipheriv,
   createDecipheriv,
@@ -25,12 +27,12 @@ export const SEALED_FRAME_BYTES = FRAME_BYTES + TAG_BYTES;
 const CIPHER = 'aes-256-gcm';
 const TAG = { authTagLength: TAG_BYTES };
 const INFO = 'holdfast sealed object';
-/** The ninth byte of a nonce: no two texts of an object share one. */
+/** Values of the ninth byte of a nonce. No two encryptions in one object share a nonce. */
 const INNER = 0;
 const LAST = 1;
 const HEADER = 2;
 
-/** Of an object of so many bytes, the last one too; an empty object has one. */
+/** Returns the number of frames for this content size, including the last one. An empty object has one frame. */
 export function framesOf(sizeBytes: number): number {
   return Math.max(1, Math.ceil(sizeBytes / FRAME_BYTES));
 }
@@ -45,13 +47,16 @@ export function plainSizeOf(sealedBytes: number): number {
   return Math.max(0, sealedBytes - HEADER_BYTES - frames * TAG_BYTES);
 }
 
-/** Where to begin for the byte `from`: the frame before it when it is the first of one, since that may be the end. */
+/**
+ * Returns the frame at which to start reading for byte `from`. At a frame boundary this is the previous frame, because
+ * the object may end there.
+ */
 export function frameAt(from: number): { readonly number: number; readonly firstByte: number } {
   const number = from === 0 ? 0 : Math.floor((from - 1) / FRAME_BYTES);
   return { number, firstByte: number * FRAME_BYTES };
 }
 
-/** What seals and opens one object. */
+/** Encrypts and decrypts the frames of one object. */
 export class ObjectCipher {
   readonly header: Buffer;
   readonly #secret: KeyObject;
@@ -62,7 +67,7 @@ export class ObjectCipher {
     this.#secret = createSecretKey(Buffer.from(hkdfSync('sha256', key, salt, INFO, 32)));
   }
 
-  /** For a new object. */
+  /** Creates the cipher and header for a new object. */
   static create(name: string, keyId: string, key: KeyObject): ObjectCipher {
     const header = Buffer.alloc(HEADER_BYTES);
     MAGIC.copy(header);
@@ -77,7 +82,7 @@ export class ObjectCipher {
     return made;
   }
 
-  /** For the object of this name with this header; null when key, name or header are not what they were. */
+  /** Creates the cipher for an existing object. Returns null if the key, name or header fails authentication. */
   static of(name: string, header: Buffer, key: KeyObject): ObjectCipher | null {
     const made = new ObjectCipher(header, key);
     const tag = header.subarray(HEADER_TAG_AT);
@@ -86,7 +91,7 @@ export class ObjectCipher {
     return isRight(decipher) ? made : null;
   }
 
-  /** The text, which is good until the next call, and its tag. */
+  /** Encrypts a frame. Returns the ciphertext, which is valid until the next call, and its tag. */
   seal(plain: Uint8Array, number: number, isLast: boolean): readonly [Uint8Array, Uint8Array] {
     const cipher = createCipheriv(CIPHER, this.#secret, nonceOf(number, isLast ? LAST : INNER));
     const text = cipher.update(plain);
@@ -94,7 +99,7 @@ export class ObjectCipher {
     return [text, cipher.getAuthTag()];
   }
 
-  /** Null when this is not the frame that was sealed with this number, the last one or not. */
+  /** Decrypts a frame. Returns null if it fails authentication with this number and `isLast`. */
   open(frame: Uint8Array, number: number, isLast: boolean): Uint8Array | null {
     if (frame.length < TAG_BYTES) return null;
     const end = frame.length - TAG_BYTES;
@@ -106,7 +111,7 @@ export class ObjectCipher {
   }
 }
 
-/** What a header says by itself; null when it is none. */
+/** Parses a header without authenticating it. Returns null if the bytes are not a header. */
 export function readHeader(
   header: Buffer,
 ): { readonly version: number; readonly keyId: string } | null {

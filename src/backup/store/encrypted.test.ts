@@ -1,4 +1,4 @@
-/** What an encrypted store finds out. That it is a store like any other is in `contract.test.ts`. */
+/** Tests the encrypted store's format and tamper detection. `contract.test.ts` covers the common Store behavior. */
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ async function open(...lines: string[]) {
 }
 
 test.each([0, 1, FRAME - 1, FRAME, FRAME + 1, 3 * FRAME])(
-  '%i bytes have the size that the format says, and are read from any byte on',
+  'an object of %i bytes has the documented size and can be read from any offset',
   async (sizeBytes) => {
     const store = await open(OLD);
     await store.create('a', sizeBytes, noise(1, sizeBytes));
@@ -47,7 +47,7 @@ test.each([0, 1, FRAME - 1, FRAME, FRAME + 1, 3 * FRAME])(
   },
 );
 
-test('nothing of the content leaves the process, and the same content never looks the same', async () => {
+test('no plaintext is stored, and equal content yields different ciphertext', async () => {
   const store = await open(OLD);
   await store.create('a', 20, pieces('a secret, a secret !'));
   await store.create('b', 20, pieces('a secret, a secret !'));
@@ -56,7 +56,7 @@ test('nothing of the content leaves the process, and the same content never look
   expect(a.subarray(HEADER).equals(b.subarray(HEADER))).toBe(false);
 });
 
-/** Frames of what is stored, the header first. */
+/** Splits a stored object into its header and frames. */
 function partsOf(object: Buffer): Buffer[] {
   const parts = [object.subarray(0, HEADER)];
   for (let at = HEADER; at < object.length; at += SEALED)
@@ -87,7 +87,7 @@ test.each(DAMAGE)('an object %s is refused', async (_, damage) => {
   await expect(digestOf(store.read('a'))).rejects.toMatchObject({ code: 'Damaged' });
 });
 
-test('a changed bit is found wherever it is, and nothing of its frame is given', async () => {
+test('a flipped bit is detected at any position, and no byte of its frame is returned', async () => {
   const store = await open(OLD);
   await store.create('a', FRAME + 10, noise(1, FRAME + 10));
   const object = readFileSync(path);
@@ -104,14 +104,14 @@ test('a changed bit is found wherever it is, and nothing of its frame is given',
   }
 });
 
-test('an object that takes the name of another one is refused', async () => {
+test('an object that was renamed is refused', async () => {
   const store = await open(OLD);
   await store.create('b', 1, pieces('1'));
   renameSync(join(root, 'store', 'b'), path);
   await expect(textOf(store.read('a'))).rejects.toThrow('the object had another name');
 });
 
-test('the first key writes, and each that is known reads', async () => {
+test('the first key encrypts, and every key in the file can decrypt', async () => {
   await (await open(OLD)).create('a', 3, pieces('old'));
   const both = await open(NEW, OLD);
   await both.create('b', 3, pieces('new'));
@@ -121,14 +121,14 @@ test('the first key writes, and each that is known reads', async () => {
   await expect(textOf(other.read('a'))).rejects.toThrow('the key old in');
 });
 
-test('what was written without a key is not taken for what was encrypted', async () => {
+test('an unencrypted object is refused if a key file is configured', async () => {
   await (await open()).create('a', 200, noise(1, 200));
   const why = textOf((await open(OLD)).read('a'));
   await expect(why).rejects.toMatchObject({ code: 'Denied' });
   await expect(why).rejects.toThrow('Name no key file to read what was written without one');
 });
 
-test('a key file that is none is told by name and line, without what is in it', async () => {
+test('an invalid key file is reported by name and line, without its content', async () => {
   await expect(open('old 0123')).rejects.toThrow(/keys: line 1 is not a key id/);
   const missing = openStore({
     store: { kind: 'folder', path: root },

@@ -1,7 +1,7 @@
 /**
- * Encryption before anything leaves this process: a store around a store. Names, sizes and times stay readable, and
- * whatever was changed, cut or put elsewhere is refused. What was written without a key is refused too, since
- * anybody who may write there could have put it in place of what was encrypted.
+ * Wraps a store with client-side encryption. Object names, sizes and times stay readable. An object that was modified,
+ * truncated or renamed is refused. Unencrypted objects are refused too, because anyone with write access could
+ * substitute one for an encrypted object.
  */
 import type { Keys } from './keys.ts';
 import { cut } from './chunks.ts';
@@ -83,11 +83,11 @@ export class SealedStore implements Store {
     const said = readHeader(header);
     if (said === null) {
       const why =
-        'it is not encrypted, or damaged. Name no key file to read what was written without one';
+        'it is not encrypted, or it is damaged. To read an unencrypted backup, omit the key file';
       throw new StoreError('Denied', `${what}: ${why}`);
     }
     if (!isKnownVersion(said.version)) {
-      throw new StoreError('Failed', `${what}: a newer version of Holdfast has encrypted it`);
+      throw new StoreError('Failed', `${what}: it was encrypted by a newer version of Holdfast`);
     }
     const { file, byId } = this.#keys;
     const key = byId.get(said.keyId);
@@ -96,14 +96,14 @@ export class SealedStore implements Store {
     }
     const cipher = ObjectCipher.of(name, header, key);
     if (cipher === null) {
-      const why = `the key ${said.keyId} in ${file} is another one, or the object had another name`;
+      const why = `the key ${said.keyId} in ${file} is not the one that encrypted it, or the object was renamed`;
       throw new StoreError('Damaged', `${what}: ${why}`);
     }
     return cipher;
   }
 
   #damaged(name: string, at: number): StoreError {
-    const text = `${name} in ${this.place} is not what was written, from byte ${at} on`;
+    const text = `${name} in ${this.place} is damaged at or after byte ${at}`;
     return new StoreError('Damaged', text);
   }
 }
@@ -124,7 +124,7 @@ async function* seal(
   if (number === 0) yield* cipher.seal(new Uint8Array(0), 0, true);
 }
 
-/** At least the header, or all that there is. */
+/** Reads at least the header, or the whole object if it is shorter. */
 async function takeHeader(content: AsyncIterator<Uint8Array>): Promise<Buffer> {
   let taken = Buffer.alloc(0);
   while (taken.length < HEADER_BYTES) {
@@ -135,7 +135,7 @@ async function takeHeader(content: AsyncIterator<Uint8Array>): Promise<Buffer> {
   return taken;
 }
 
-/** Frame after frame, and whether it is the last one. */
+/** Yields each frame, and whether it is the last one. */
 async function* split(
   first: Uint8Array,
   content: AsyncIterable<Uint8Array>,

@@ -28,7 +28,7 @@ async function names(prefix = ''): Promise<string[]> {
   return (await Array.fromAsync(store.list(prefix))).map(({ name }) => name);
 }
 
-test('what is written is read, listed and removed', async () => {
+test('an object can be written, read, listed and removed', async () => {
   expect(await names()).toEqual([]);
   await store.create('shop/b.json', 5, pieces('he', 'llo'));
   await store.create('shop/b/1.snapshot', 0, pieces());
@@ -42,13 +42,13 @@ test('what is written is read, listed and removed', async () => {
   await expect(textOf(store.read('shop/b.json'))).rejects.toMatchObject({ code: 'Missing' });
 });
 
-test('of two who write the same name the second loses, and the first one stays', async () => {
+test('a second write to the same name fails and keeps the first object', async () => {
   await store.create('a', 1, pieces('1'));
   await expect(store.create('a', 1, pieces('2'))).rejects.toMatchObject({ code: 'Exists' });
   expect(await textOf(store.read('a'))).toBe('1');
 });
 
-test('what does not come whole leaves nothing', async () => {
+test('an incomplete write leaves no file', async () => {
   async function* broken(): AsyncIterable<Uint8Array> {
     yield* pieces('1');
     throw new Error('the source has ended');
@@ -60,7 +60,7 @@ test('what does not come whole leaves nothing', async () => {
   expect(readdirSync(store.place)).toEqual([]);
 });
 
-test('a folder that may not be written is told by name', async () => {
+test('the error for a read-only folder names the folder', async () => {
   if (process.getuid?.() === 0) return;
   chmodSync(root, 0o500);
   const why = store.create('a', 1, pieces('1'));
@@ -68,7 +68,7 @@ test('a folder that may not be written is told by name', async () => {
   await expect(why).rejects.toThrow(store.place);
 });
 
-test('a name leads nowhere else', async () => {
+test('invalid names, including names outside the store, are rejected', async () => {
   for (const name of ['../a', '/etc/passwd', 'a//b', '.hidden', 'a/..', '']) {
     await expect(store.create(name, 1, pieces('1'))).rejects.toThrow('is no name of an object');
   }

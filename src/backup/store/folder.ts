@@ -1,9 +1,9 @@
 /**
- * Backups in a folder, on a volume or a local disk. Each object is a file of the same name, written under a hidden
- * temporary name first.
+ * Stores backups in a folder on a volume or a local disk. Each object is a file of the same name, written under a
+ * hidden temporary name first.
  *
- * Invariant: the folder may hold other people's files. The store deletes only regular files that the caller names, and
- * its own temporary files in the folder of the cluster that it writes for.
+ * Invariant: the folder may hold unrelated files. The store deletes only regular files that the caller names, and its
+ * own temporary files in the folder of the cluster that it writes for.
  */
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -29,9 +29,9 @@ import {
 } from './store.ts';
 
 const READ_BYTES = 1 << 20;
-/** Longer than anybody writes one object. */
+/** Longer than writing one object can take. */
 const ABANDONED_MS = 2 * 86_400_000;
-/** What is written goes to the disk after so many bytes, not all at once at the end. */
+/** The file is synced after this many bytes, instead of all at once at the end. */
 const SYNC_BYTES = 64 << 20;
 
 const CODES: Readonly<Record<string, StoreErrorCode>> = {
@@ -47,7 +47,7 @@ const CODES: Readonly<Record<string, StoreErrorCode>> = {
   ETIMEDOUT: 'Unreachable',
   ESTALE: 'Unreachable',
 };
-/** File systems without links say so by one of these. */
+/** Error codes of file systems that do not support hard links. */
 const NO_LINKS = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EMLINK']);
 
 const TEMPORARY = /\/\.holdfast-[0-9a-f]{16}\.tmp$/;
@@ -61,7 +61,7 @@ export class FolderStore implements Store {
   readonly keyId = '';
   readonly #swept = new Set<string>();
 
-  /** @param path is made when it is missing. */
+  /** @param path is created if it does not exist. */
   constructor(path: string) {
     this.place = path;
   }
@@ -124,7 +124,7 @@ export class FolderStore implements Store {
   }
 
   close(): void {
-    // nothing is held between calls
+    // No file stays open between calls.
   }
 
   /** Deletes the temporary files that killed writers left in the cluster folder that holds `written`. */
@@ -162,7 +162,7 @@ export class FolderStore implements Store {
       } catch (error) {
         const { code = '' } = error as NodeJS.ErrnoException;
         if (folder !== top && CODES[code] === 'Denied') onSkipped?.(folder);
-        else if (code !== 'ENOENT') throw this.#describe(error, 'list what is there');
+        else if (code !== 'ENOENT') throw this.#describe(error, 'list objects');
       }
     }
     return names.sort();
@@ -175,7 +175,7 @@ export class FolderStore implements Store {
 
   #describe(error: unknown, what: string): unknown {
     if (error instanceof StoreError) return error;
-    // what the caller's content rejects with is the caller's
+    // Errors from the caller's content stream are passed on unchanged.
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined || !(error as object).hasOwnProperty('errno')) return error;
     const reason =
@@ -202,7 +202,7 @@ async function writeWhole(
       syncedBytes = bytes;
     }
     if (bytes !== sizeBytes) {
-      throw new StoreError('Failed', `${bytes} bytes came for an object of ${sizeBytes}`);
+      throw new StoreError('Failed', `received ${bytes} bytes for an object of ${sizeBytes} bytes`);
     }
     await file.sync();
   } finally {
@@ -216,14 +216,14 @@ async function writeAll(file: FileHandle, piece: Uint8Array): Promise<void> {
   }
 }
 
-/** A link fails when the name is taken; renaming would replace what is there. */
+/** Gives the file its final name. A hard link fails if the name exists, whereas a rename would replace the file. */
 async function giveName(temporary: string, path: string): Promise<void> {
   try {
     await link(temporary, path);
   } catch (error) {
     if (!NO_LINKS.has((error as NodeJS.ErrnoException).code ?? '')) throw error;
     const taken = await stat(path).catch(() => null);
-    if (taken !== null) throw new StoreError('Exists', `${path} is there already`);
+    if (taken !== null) throw new StoreError('Exists', `${path} already exists`);
     await rename(temporary, path);
   }
 }

@@ -1,4 +1,4 @@
-/** The keys for what a store writes and reads: those of the key file that members have for their disks. */
+/** Loads a store's encryption keys from a key file, which has the same format as the one for members' disks. */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { readKeyLines } from '#base/key-file.ts';
@@ -6,7 +6,7 @@ import { StoreError } from './store.ts';
 
 export interface Keys {
   readonly file: string;
-  /** What is new is encrypted with this one. */
+  /** ID of the key that encrypts new objects. */
   readonly currentId: string;
   readonly byId: ReadonlyMap<string, KeyObject>;
 }

@@ -1,4 +1,4 @@
-/** Two places of one courier: each store is asked with the keys that are for it, and known by a CA of its own. */
+/** Tests two backup locations in one job: each store uses its own credentials and its own CA. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createPlain, type RequestListener } from 'node:http';
 import { createServer as createSecure } from 'node:https';
@@ -14,7 +14,7 @@ import { placeAt, setAwsEnvironment } from './testing/s3-access.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-open-'));
 const running: Server[] = [];
-/** Ids of the keys that requests were signed with. */
+/** The access key IDs that signed the requests. */
 let asked: string[];
 
 beforeEach(() => {
@@ -48,7 +48,7 @@ async function codeAt(store: BucketPlace): Promise<string> {
   }
 }
 
-test('keys for one of two places stand behind a prefix', async () => {
+test('a location with a variable prefix uses the credentials in the prefixed variables', async () => {
   const keys = (prefix: string, id: string) => ({
     [`${prefix}AWS_ACCESS_KEY_ID`]: id,
     [`${prefix}AWS_SECRET_ACCESS_KEY`]: 'secret',
@@ -63,7 +63,7 @@ test('keys for one of two places stand behind a prefix', async () => {
   expect(new Set(asked)).toEqual(new Set(['mine']));
 });
 
-test('the CA of a place is believed besides those that were', async () => {
+test("a location's CA is trusted in addition to the existing CAs", async () => {
   setAwsEnvironment({ AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' });
   const start = async (name: string) => {
     const ca = await makeCa(name);

@@ -7,7 +7,7 @@ import { readKeys } from './keys.ts';
 import { SealedStore } from './encrypted.ts';
 import { type Store, StoreError } from './store.ts';
 
-/** Rejects with `StoreError` when place or keys cannot be used as they are described. Asks nobody yet. */
+/** Rejects with `StoreError` if the location or the keys are invalid. Sends no request yet. */
 export async function openStore({ store: place, encryptionKeyFile }: Access): Promise<Store> {
   if (encryptionKeyFile === '') return await openPlace(place);
   const keys = await readKeys(encryptionKeyFile);
@@ -17,12 +17,12 @@ export async function openStore({ store: place, encryptionKeyFile }: Access): Pr
 async function openPlace(place: StorePlace): Promise<Store> {
   if (place.kind === 'folder') return new FolderStore(place.path);
   if (place.caFile !== undefined) await trust(place.caFile);
-  // takes most of a second to load
+  // Imported lazily, because the AWS SDK takes almost a second to load.
   const { S3Store } = await import('./s3.ts');
   return new S3Store(place);
 }
 
-/** From now on whoever has a certificate of this CA is believed by the whole process. */
+/** Adds this CA to the trusted CAs of the whole process. */
 async function trust(caFile: string): Promise<void> {
   try {
     const ca = await readFile(caFile, 'utf8');

@@ -1,6 +1,6 @@
 /**
- * One bucket and how it is asked: where it is, with which keys, how long, and what an error of it means. Everything
- * that a {@link Store} does in a bucket goes through {@link Bucket.ask}.
+ * Connects to one S3 bucket, and handles its endpoint, credentials, timeouts, retries and errors. Every operation of a
+ * {@link Store} on a bucket goes through {@link Bucket.ask}.
  */
 import {
   HeadObjectCommand,
@@ -17,9 +17,9 @@ export type BucketPlace = Extract<StorePlace, { kind: 's3' }>;
 
 const CONNECT_MS = 4000;
 const SILENT_MS = 30_000;
-/** Some stores put a large object together only when it is complete, and say nothing meanwhile. */
+/** Some stores assemble a large object only when the upload completes, and send nothing in the meantime. */
 const COMPLETE_SILENT_MS = 30 * 60_000;
-/** How long a bucket that has answered before is asked again. */
+/** How long requests are retried if the bucket has responded before. */
 export const PATIENCE_MS = 60_000;
 const LONGEST_PAUSE_MS = 8000;
 
@@ -27,9 +27,9 @@ export class Bucket {
   readonly place: string;
   readonly name: string;
   readonly client: S3Client;
-  /** Waits long for an answer. */
+  /** A client with a long socket timeout. */
   readonly patientClient: S3Client;
-  /** For what is made: encryption by the store. */
+  /** Server-side encryption parameters for new objects. */
   readonly encryption: BucketEncryption;
   readonly #words: BucketWords;
   readonly #prefix: string;
@@ -38,7 +38,7 @@ export class Bucket {
 
   constructor(place: BucketPlace, patienceMs: number) {
     this.#patienceMs = patienceMs;
-    // Else whoever forgets the keys waits for an address that answers on EC2 alone.
+    // Otherwise missing credentials cause a long wait for the metadata service, which responds only on EC2.
     process.env['AWS_EC2_METADATA_DISABLED'] ??= 'true';
     this.name = place.bucket;
     this.#prefix = place.prefix === '' ? '' : `${place.prefix}/`;
@@ -55,7 +55,7 @@ export class Bucket {
     });
   }
 
-  /** Of an object, for the store. */
+  /** Returns the S3 key of an object name. */
   keyOf(name: string): string {
     return this.#prefix + name;
   }
@@ -65,8 +65,8 @@ export class Bucket {
   }
 
   /**
-   * Runs `call`, which may be run again: what fails in passing is tried anew, and for long when the bucket has answered
-   * before, so that a wrong address is told at once. Rejects with {@link StoreError}.
+   * Runs `call`, which must be safe to repeat. Transient failures are retried only if the bucket has responded before,
+   * so that a wrong endpoint is reported immediately. Rejects with {@link StoreError}.
    */
   async ask<T>(what: string, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const untilMs = Date.now() + this.#patienceMs;
@@ -81,16 +81,16 @@ export class Bucket {
         const mayWait = this.#hasAnswered && Date.now() + pauseMs < untilMs;
         if (!passes || !mayWait || signal?.aborted === true) throw told;
       }
-      // when it is aborted the next call tells
+      // After an abort, the next call throws.
       await delay(pauseMs, undefined, signal && { signal }).catch(() => undefined);
     }
   }
 
-  /** What is said of an object; null when there is none. */
+  /** Returns the object's metadata, or null if it does not exist. */
   async head(name: string): Promise<HeadObjectCommandOutput | null> {
     const object = { Bucket: this.name, Key: this.keyOf(name), ChecksumMode: 'ENABLED' } as const;
     try {
-      return await this.ask(`look at ${name}`, async () => {
+      return await this.ask(`read the metadata of ${name}`, async () => {
         return await this.client.send(new HeadObjectCommand(object));
       });
     } catch (error) {
@@ -119,17 +119,17 @@ function encryptionOf({ serverSideEncryption, kmsKeyId }: BucketPlace): BucketEn
 function configOf(at: BucketPlace, place: string): S3ClientConfig {
   const { endpoint, region, pathStyle, variablePrefix } = at;
   if (endpoint !== '' && !/^https?:\/\/[^/]/.test(endpoint)) {
-    const why = `the endpoint has to be a URL such as https://s3.example.com, not ${endpoint}`;
+    const why = `the endpoint must be a URL such as https://s3.example.com, not ${endpoint}`;
     throw new StoreError('Failed', `cannot use ${place}: ${why}`);
   }
-  // other stores than AWS mostly have one region, which is called so
+  // Most stores other than AWS have a single region with this name.
   const known = region === '' && endpoint !== '' ? 'us-east-1' : region;
   return {
     ...(endpoint === '' ? {} : { endpoint }),
     ...(known === '' ? {} : { region: known }),
     ...(variablePrefix === undefined ? {} : { credentials: keysBehind(variablePrefix) }),
     forcePathStyle: pathStyle,
-    // each costs a connection of its own
+    // Each `Expect: 100-continue` request would need its own connection.
     expectContinueHeader: false,
     responseChecksumValidation: 'WHEN_REQUIRED',
   };

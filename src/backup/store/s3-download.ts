@@ -1,4 +1,7 @@
-/** Reads an object of a bucket in pieces, a few at a time, so that one slow connection does not hold up all. */
+/**
+ * Downloads an object from a bucket in chunks, a few at a time, so that one slow connection does not stall the
+ * transfer.
+ */
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
@@ -11,13 +14,13 @@ const AHEAD = 3;
 
 interface Piece {
   readonly bytes: Buffer;
-  /** Of the whole object. */
+  /** Size of the whole object. */
   readonly sizeBytes: number;
-  /** Tells this object from another one that takes its name. */
+  /** Distinguishes this object from a replacement with the same name. */
   readonly etag: string;
 }
 
-/** The object from byte `from` on. Read from its start it is also compared with the checksum that the store has. */
+/** Reads the object from byte `from`. A read from the start is also verified against the store's checksum. */
 export async function* download(
   bucket: Bucket,
   name: string,
@@ -35,7 +38,7 @@ export async function* download(
     for (let piece: Piece | undefined = first; piece !== undefined; piece = await ahead.shift()) {
       for (; ahead.length < AHEAD && next < sizeBytes; next += PIECE_BYTES) {
         const wanted = readPiece(bucket, { name, from: next, etag, signal, spare });
-        // it is asked for later
+        // The promise is awaited later. Prevent an unhandled rejection until then.
         wanted.catch(() => undefined);
         ahead.push(wanted);
       }
@@ -52,14 +55,14 @@ export async function* download(
 interface Wanted {
   readonly name: string;
   readonly from: number;
-  /** '' for any. */
+  /** The required ETag; '' accepts any. */
   readonly etag: string;
   readonly signal: AbortSignal;
-  /** Buffers to be used again. */
+  /** Buffers that can be reused. */
   readonly spare: Buffer[];
 }
 
-/** At most {@link PIECE_BYTES}. After a broken connection it goes on from where it was. */
+/** Reads at most {@link PIECE_BYTES}. After a broken connection, it resumes where it stopped. */
 async function readPiece(bucket: Bucket, wanted: Wanted): Promise<Piece> {
   const { name, from, signal } = wanted;
   const spare = wanted.spare.pop();
@@ -77,7 +80,7 @@ async function readPiece(bucket: Bucket, wanted: Wanted): Promise<Piece> {
     const { Body, ContentRange, ETag } = await bucket.client.send(command, { abortSignal: signal });
     const range = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(ContentRange ?? '');
     if (range === null || Number(range[1]) !== from + filled) {
-      throw new StoreError('Failed', `${bucket.place} gives no part of an object`);
+      throw new StoreError('Failed', `${bucket.place} did not return the requested byte range`);
     }
     if (filled === 0) {
       const pieceBytes = Number(range[2]) + 1 - from;
@@ -96,13 +99,13 @@ async function readPiece(bucket: Bucket, wanted: Wanted): Promise<Piece> {
     const { code, cause } = error as StoreError;
     if ((cause as Error | undefined)?.name === 'InvalidRange') return { bytes, sizeBytes, etag };
     if (code !== 'Exists') throw error;
-    const text = `${name} in ${bucket.place} is another one since it was begun to be read`;
+    const text = `${name} in ${bucket.place} was replaced while it was being read`;
     throw new StoreError('Missing', text, { cause: error });
   }
   return { bytes, sizeBytes, etag };
 }
 
-/** Every chunk until the end. Chunks are small: asked for one by one, they take twice as long. */
+/** Passes every chunk of the body to `each`. The chunks are small, and async iteration would take twice as long. */
 async function take(body: Readable, each: (chunk: Buffer) => void): Promise<void> {
   body.on('data', each);
   await finished(body);
@@ -110,11 +113,11 @@ async function take(body: Readable, each: (chunk: Buffer) => void): Promise<void
 
 async function compare(bucket: Bucket, name: string, etag: string, sum: number): Promise<void> {
   const said = await bucket.head(name);
-  // one of each piece's is of no use here, and ends so
+  // A composite checksum of a multipart upload, which ends in `-N`, cannot be compared.
   if (said === null || said.ETag !== etag || !/^[^-]+$/.test(said.ChecksumCRC32 ?? '')) return;
   const stored = Buffer.from(said.ChecksumCRC32 ?? '', 'base64').readUInt32BE();
   if (stored !== sum) {
-    const text = `${name} in ${bucket.place} came with checksum ${sum}, and was stored with ${stored}`;
+    const text = `${name} in ${bucket.place} was read with checksum ${sum}, but stored with ${stored}`;
     throw new StoreError('Damaged', text);
   }
 }

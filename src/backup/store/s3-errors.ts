@@ -1,7 +1,7 @@
-/** What a bucket or the way to it refuses, in words that say what to do. */
+/** Translates S3 and network errors into StoreErrors whose messages include the fix. */
 import { StoreError, type StoreErrorCode } from './store.ts';
 
-/** What the messages name. */
+/** The details of a bucket that error messages include. */
 export interface BucketWords {
   readonly place: string;
   readonly bucket: string;
@@ -10,19 +10,19 @@ export interface BucketWords {
   readonly endpoint: string;
 }
 
-/** Of what the AWS client rejects with. */
+/** The relevant fields of an AWS SDK error. */
 interface ServiceError extends Error {
-  /** Of Node: `ECONNREFUSED`. */
+  /** The Node.js error code, such as `ECONNREFUSED`. */
   readonly code?: string;
   readonly $metadata?: { readonly httpStatusCode?: number };
   readonly $response?: { readonly headers?: Readonly<Record<string, string>> };
-  /** Where a bucket is, when the store says so. */
+  /** The bucket's region, if the store reports it. */
   readonly Region?: string;
 }
 
 interface Meaning {
   readonly code: StoreErrorCode;
-  /** In place of the store's own words. */
+  /** Replaces the store's own error message. */
   readonly advice?: string | ((words: BucketWords, error: ServiceError) => string);
 }
 
@@ -31,13 +31,12 @@ const NO_KEYS =
   '(AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, or AWS_CONTAINER_CREDENTIALS_FULL_URI). The metadata service of ' +
   'EC2 is asked only with AWS_EC2_METADATA_DISABLED=false';
 const RIGHTS =
-  'the keys have no right to this. They need s3:ListBucket and s3:ListBucketMultipartUploads for the bucket, ' +
-  's3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload for what is in it';
-const SECRET = 'the secret key is not the one of this access key: look at AWS_SECRET_ACCESS_KEY';
-const EXPIRED = 'the session token is not valid any more: look at AWS_SESSION_TOKEN';
-const CLOCK = 'the clock of this machine is wrong by minutes: set it';
+  'access denied. The credentials need s3:ListBucket and s3:ListBucketMultipartUploads on the bucket, and ';
+const SECRET = 'the secret key does not match the access key: check AWS_SECRET_ACCESS_KEY';
+const EXPIRED = 'the session token has expired or is invalid: check AWS_SESSION_TOKEN';
+const CLOCK = 'the clock of this machine is off by minutes: correct the system time';
 const CERTIFICATE =
-  'its certificate is of an authority that is not known here. Name a file with that authority by NODE_EXTRA_CA_CERTS';
+  'its certificate is signed by an unknown CA. Set NODE_EXTRA_CA_CERTS to a file with that CA';
 
 const at = ({ endpoint, region }: BucketWords): string => endpoint || `AWS, region ${region}`;
 
@@ -45,7 +44,7 @@ const unreachable: Meaning = { code: 'Unreachable' };
 const denied: Meaning = { code: 'Denied', advice: RIGHTS };
 const unknownKey: Meaning = {
   code: 'Denied',
-  advice: 'the store does not know this access key: look at AWS_ACCESS_KEY_ID',
+  advice: 'unknown access key: check AWS_ACCESS_KEY_ID',
 };
 const full: Meaning = { code: 'Full' };
 const damaged: Meaning = { code: 'Damaged' };
@@ -65,20 +64,20 @@ const region: Meaning = {
 };
 const noHost: Meaning = {
   code: 'Unreachable',
-  advice: (words) => `no host of that name is known: ${at(words)}`,
+  advice: (words) => `cannot resolve the host name of ${at(words)}`,
 };
 
-/** By the name of the store's error, or by the code of Node's. */
+/** Keyed by the S3 error name or the Node.js error code. */
 const MEANINGS: Readonly<Record<string, Meaning>> = {
-  PreconditionFailed: { code: 'Exists', advice: 'it is there already' },
+  PreconditionFailed: { code: 'Exists', advice: 'it already exists' },
   ConditionalRequestConflict: unreachable,
-  NoSuchKey: { code: 'Missing', advice: 'it is not there' },
-  NotFound: { code: 'Missing', advice: 'it is not there' },
+  NoSuchKey: { code: 'Missing', advice: 'it does not exist' },
+  NotFound: { code: 'Missing', advice: 'it does not exist' },
   NoSuchUpload: { code: 'Missing' },
   NoSuchBucket: noBucket,
   InvalidBucketName: {
     code: 'NoPlace',
-    advice: ({ bucket }) => `${JSON.stringify(bucket)} is no name of a bucket`,
+    advice: ({ bucket }) => `${JSON.stringify(bucket)} is not a valid bucket name`,
   },
   PermanentRedirect: region,
   TemporaryRedirect: region,
@@ -111,7 +110,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   TimeoutError: unreachable,
   ENOTFOUND: noHost,
   EAI_AGAIN: noHost,
-  ECONNREFUSED: { code: 'Unreachable', advice: (words) => `nothing listens at ${at(words)}` },
+  ECONNREFUSED: { code: 'Unreachable', advice: (words) => `connection refused by ${at(words)}` },
   ECONNRESET: unreachable,
   EPIPE: unreachable,
   ETIMEDOUT: unreachable,
@@ -124,19 +123,19 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: certificate,
   EPROTO: {
     code: 'Failed',
-    advice: (words) => `${at(words)} does not speak TLS: http, not https?`,
+    advice: (words) => `${at(words)} does not use TLS: try http instead of https`,
   },
   HPE_INVALID_CONSTANT: {
     code: 'Failed',
-    advice: (words) => `${at(words)} does not speak HTTP: https, not http?`,
+    advice: (words) => `${at(words)} does not use plain HTTP: try https instead of http`,
   },
 };
 
 const BY_STATUS: Readonly<Record<number, Meaning>> = {
   301: region,
   403: denied,
-  404: { code: 'Missing', advice: 'it is not there' },
-  412: { code: 'Exists', advice: 'it is there already' },
+  404: { code: 'Missing', advice: 'it does not exist' },
+  412: { code: 'Exists', advice: 'it already exists' },
   429: unreachable,
   500: unreachable,
   502: unreachable,
@@ -145,7 +144,7 @@ const BY_STATUS: Readonly<Record<number, Meaning>> = {
   507: full,
 };
 
-/** @param what was tried: `write shop/a.json` */
+/** @param what the failed operation, such as `write shop/a.json`. */
 export function describe(error: unknown, what: string, words: BucketWords): StoreError {
   if (error instanceof StoreError) return error;
   const told = error as ServiceError;

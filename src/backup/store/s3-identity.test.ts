@@ -1,6 +1,6 @@
 /**
- * What a bucket is told of who asks and how it is to encrypt: by a stand-in for it and for the services that give a pod
- * its keys, since no S3 server that can run here knows those.
+ * Tests the identity and encryption headers that are sent to a bucket. The bucket and the services that issue pod
+ * credentials are mocked, because no S3 server that can run here supports them.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -39,7 +39,7 @@ async function serve(answer: Answer): Promise<string> {
   return (await listen(server)).endpoint;
 }
 
-/** A bucket that keeps nothing but names, and notes what it is asked. */
+/** A fake bucket that stores only object names and records all requests. */
 async function bucket(): Promise<{ endpoint: string; asked: IncomingMessage[] }> {
   const asked: IncomingMessage[] = [];
   const names = new Set<string>();
@@ -55,7 +55,7 @@ async function bucket(): Promise<{ endpoint: string; asked: IncomingMessage[] }>
   return { endpoint, asked };
 }
 
-test('a role that a ServiceAccount may take: its token is given for keys, which sign what follows', async () => {
+test('a ServiceAccount token is exchanged for role credentials, which sign the requests', async () => {
   const forms: URLSearchParams[] = [];
   const sts = await serve(async (request, response) => {
     forms.push(new URLSearchParams(await text(request)));
@@ -90,7 +90,7 @@ test('a role that a ServiceAccount may take: its token is given for keys, which 
   }
 });
 
-test('an agent on the node that gives keys for the pod (EKS Pod Identity) is asked with its token', async () => {
+test("the EKS Pod Identity agent is called with the pod's token", async () => {
   const tokens: (string | undefined)[] = [];
   const agent = await serve(({ headers }, response) => {
     tokens.push(headers.authorization);
@@ -111,7 +111,7 @@ test('an agent on the node that gives keys for the pod (EKS Pod Identity) is ask
   expect(asked[0].headers['x-amz-security-token']).toBe('session-of-pod');
 });
 
-test('whatever is written asks for the encryption that the place names, and for its key', async () => {
+test("a write requests the location's server-side encryption and KMS key", async () => {
   setAwsEnvironment(TEST_KEYS);
   const { endpoint, asked } = await bucket();
   const encryption = { serverSideEncryption: 'aws:kms', kmsKeyId: 'alias/backups' } as const;

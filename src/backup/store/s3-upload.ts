@@ -1,6 +1,6 @@
 /**
- * Large objects go into a bucket in pieces, and have their name when all are there. What a courier that died has left
- * costs money and is seen by nobody, so the next one ends it.
+ * Uploads large objects to a bucket as multipart uploads, which become visible only when complete. An upload that a
+ * killed backup job left behind is invisible but costs money, so a later job aborts it.
  */
 import {
   AbortMultipartUploadCommand,
@@ -16,10 +16,13 @@ import { sendInPieces } from './chunks.ts';
 import type { Bucket } from './s3-bucket.ts';
 import { StoreError } from './store.ts';
 
-/** Also what a single request writes at most. With the buffers of the connections a courier takes about twice four. */
+/**
+ * Also the limit for a single-request write. With the connection buffers, a backup job uses about eight times this
+ * size.
+ */
 export const PIECE_BYTES = 8 << 20;
 const BUFFERS = 4;
-/** The most that a bucket takes for one object. */
+/** S3's limit on the number of parts of one object. */
 const MOST_PIECES = 10_000;
 const OLD_MS = 24 * 3600_000;
 
@@ -30,7 +33,7 @@ export interface Upload {
   readonly metadata: Record<string, string>;
 }
 
-/** Makes the object if there is none of that name. Rejects with nothing left of it. */
+/** Creates the object unless the name exists. A failed upload is aborted. */
 export async function uploadInPieces(
   bucket: Bucket,
   { name, sizeBytes, content, metadata }: Upload,
@@ -65,9 +68,9 @@ export async function uploadInPieces(
         parts[number] = { ...part, ETag };
       },
     });
-    // some stores know the condition below for small objects only
+    // Some stores honor `If-None-Match` only for single-request writes.
     if ((await bucket.head(name)) !== null) {
-      throw new StoreError('Exists', `cannot ${what} in ${bucket.place}: it is there already`);
+      throw new StoreError('Exists', `cannot ${what} in ${bucket.place}: it already exists`);
     }
     const whole = sums
       ? ({ ChecksumCRC32: base64Of(sum), ChecksumType: 'FULL_OBJECT' } as const)
@@ -77,7 +80,7 @@ export async function uploadInPieces(
       await bucket.patientClient.send(new CompleteMultipartUploadCommand(complete));
     });
   } catch (error) {
-    // what cannot be ended now is swept later
+    // If the abort fails, a later cleanup removes the upload.
     await bucket.client.send(new AbortMultipartUploadCommand(upload)).catch(() => undefined);
     throw error;
   }

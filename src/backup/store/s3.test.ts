@@ -1,4 +1,4 @@
-/** What goes wrong with a bucket, and on the way to it. That it is a store like any other is in `contract.test.ts`. */
+/** Tests failures of a bucket and of the network to it. `contract.test.ts` covers the common Store behavior. */
 import {
   CreateMultipartUploadCommand,
   ListMultipartUploadsCommand,
@@ -50,7 +50,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     return (answer.Uploads ?? []).map(({ Key }) => Key);
   }
 
-  test('a read goes on after each broken connection from where it was', async () => {
+  test('a read resumes after each broken connection', async () => {
     const store = new S3Store(placeAt(line));
     const sizeBytes = 20 * MIB;
     await store.create('read/id/a', sizeBytes, noise(1, sizeBytes));
@@ -62,7 +62,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test('an upload survives connections that break', async () => {
+  test('an upload survives broken connections', async () => {
     const store = new S3Store(placeAt(line));
     await store.create('write/id/small', 1, pieces('1'));
     for (const afterBytes of [MIB, 3 * MIB, 8 * MIB]) {
@@ -75,7 +75,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test('who never got the answer to a write still knows its own object', async () => {
+  test('a writer whose response was lost recognizes its own object', async () => {
     const store = new S3Store(placeAt(line));
     await store.create('lost/id/first', 1, pieces('1'));
     line.cuts.push({ direction: 'answer', afterBytes: 0 });
@@ -88,7 +88,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test('a server that dies while it is written to is waited for', async () => {
+  test('an upload waits for a server that restarts during the write', async () => {
     const store = new S3Store(placeAt(server));
     const sizeBytes = 30 * MIB;
     let restarted = Promise.resolve(server);
@@ -108,7 +108,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test('a failed upload leaves nothing, and what a dead writer left is ended after a day', async () => {
+  test('a failed upload leaves nothing, and an abandoned upload is aborted after a day', async () => {
     const store = new S3Store(placeAt(server));
     const sizeBytes = 10 * MIB;
     const short = store.create('swept/id/a', sizeBytes, noise(1, 9 * MIB));
@@ -133,7 +133,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     for (const used of [store, young, next]) used.close();
   });
 
-  test('bytes that were changed in the store are not taken for what was written', async () => {
+  test('bytes that were changed in the store are reported as Damaged', async () => {
     const store = new S3Store(placeAt(server));
     for (const sizeBytes of [1000, 10 * MIB]) {
       const name = `changed/id/${sizeBytes}`;
@@ -144,7 +144,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test.skipIf(noDisks !== null)('a full disk of the store is told as that', async () => {
+  test.skipIf(noDisks !== null)('a full disk in the store is reported as Full', async () => {
     const disk = new SmallDisk(join(root, 'small'), 24 * MIB);
     const small = await S3Server.start({ folder: disk.path, buckets: ['backups'] });
     const store = new S3Store(placeAt(small));
@@ -171,7 +171,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     ['region', { region: 'eu-west-1' }, {}, 'NoPlace', 'is in region us-east-1, not in eu-west-1'],
     ['key', {}, { AWS_ACCESS_KEY_ID: 'x' }, 'Denied', 'look at AWS_ACCESS_KEY_ID'],
     ['secret', {}, { AWS_SECRET_ACCESS_KEY: 'x' }, 'Denied', 'look at AWS_SECRET_ACCESS_KEY'],
-  ])('a wrong %s is told as that', async (_, change, environment, code, text) => {
+  ])('the error for a wrong %s names the cause', async (_, change, environment, code, text) => {
     setAwsEnvironment({ ...TEST_KEYS, ...environment });
     const store = new S3Store(placeAt(server, change));
     const tries = [
@@ -187,7 +187,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     store.close();
   });
 
-  test('a certificate of an unknown authority is told as that, and so is TLS where none is', async () => {
+  test('the errors for an unknown CA and for TLS to a plain HTTP server name the cause', async () => {
     const tlsFolder = writeTls(await issue(await makeCa()), mkdtempSync(join(root, 'tls-')));
     const secure = await S3Server.start({ folder: join(root, 'tls'), buckets: [], tlsFolder });
     const tell = async (endpoint: string) => {
@@ -204,7 +204,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   });
 });
 
-/** Answers everything so, and remembers what was asked. */
+/** Responds to every request with `status` and records the request. */
 function answerAll(status: number, asked: string[]): Server {
   return createServer((request, response) => {
     asked.push(`${request.method} ${request.url}`);
@@ -212,7 +212,7 @@ function answerAll(status: number, asked: string[]): Server {
   });
 }
 
-test('a store that replaces objects though it is asked not to is refused', async () => {
+test('a store that ignores If-None-Match is refused', async () => {
   const asked: string[] = [];
   const server = answerAll(200, asked);
   const store = new S3Store(placeAt(await listen(server)));
@@ -224,7 +224,7 @@ test('a store that replaces objects though it is asked not to is refused', async
   server.close();
 });
 
-test('without keys it says at once what to set, and asks no metadata service', async () => {
+test('without credentials, the error names the variables to set and no metadata service is called', async () => {
   const asked: string[] = [];
   const metadata = answerAll(404, asked);
   const { endpoint } = await listen(metadata);

@@ -1,4 +1,4 @@
-/** Backups in a bucket of S3, or of whatever else speaks its protocol. */
+/** Stores backups in a bucket of S3 or an S3-compatible service. */
 import { DeleteObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { randomBytes } from 'node:crypto';
 import { gather } from './chunks.ts';
@@ -7,9 +7,9 @@ import { download } from './s3-download.ts';
 import { PIECE_BYTES, sweepUploads, uploadInPieces } from './s3-upload.ts';
 import { checkName, isObjectName, type Store, StoreError, type StoredObject } from './store.ts';
 
-/** In the metadata of each object: by it a writer whose answer was lost knows its own. */
+/** A metadata key on each object. It lets a writer whose response was lost recognize its own object. */
 const WRITER = 'holdfast-writer';
-/** No object has such a name. It is there to be written a second time, which has to fail. */
+/** An invalid object name that is written twice, to check that the store rejects the second write. */
 const PROBE = '.create-only';
 const REMOVED_AT_ONCE = 8;
 /** Consoles create an empty object with a trailing slash for each folder. */
@@ -39,7 +39,7 @@ export class S3Store implements Store {
         await this.#put(`write ${name}`, name, await gather(content, sizeBytes), metadata);
       }
     } catch (error) {
-      // a request whose answer was lost is sent again, and may find what it has made
+      // A request whose response was lost is retried, and may conflict with the object that it created.
       const found = error instanceof StoreError ? await this.#writerOf(name) : null;
       if (found !== metadata[WRITER]) throw error;
     }
@@ -56,7 +56,7 @@ export class S3Store implements Store {
     let ContinuationToken: string | undefined;
     do {
       const command = new ListObjectsV2Command({ ...listed, ContinuationToken });
-      const page = await this.#bucket.ask('list what is there', () => client.send(command));
+      const page = await this.#bucket.ask('list objects', () => client.send(command));
       for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
         const name = this.#bucket.nameOf(Key);
         if (isObjectName(name)) {
@@ -97,7 +97,7 @@ export class S3Store implements Store {
     await this.#bucket.ask(what, () => client.send(command));
   }
 
-  /** Where a second writer replaces what the first one has written a backup could be lost: such a store is refused. */
+  /** Refuses a store that lets a second writer overwrite an object, because a backup could be lost there. */
   async #probe(what: string): Promise<void> {
     for (let round = 0; round < 2; round += 1) {
       try {
@@ -108,8 +108,11 @@ export class S3Store implements Store {
         throw error;
       }
     }
-    const why = 'this store replaces objects though it is asked not to (If-None-Match)';
-    throw new StoreError('Failed', `cannot ${what} in ${this.place}: ${why}; use another one`);
+    const why = 'this store ignores If-None-Match and overwrites objects';
+    throw new StoreError(
+      'Failed',
+      `cannot ${what} in ${this.place}: ${why}; use a store that supports conditional writes`,
+    );
   }
 
   async #writerOf(name: string): Promise<string | null> {
@@ -117,13 +120,13 @@ export class S3Store implements Store {
     return head?.Metadata?.[WRITER] ?? null;
   }
 
-  /** Uploads of the same cluster are ours; of others nothing is known. */
+  /** Aborts abandoned uploads, but only in this cluster's folder. Other uploads may belong to other programs. */
   async #sweep(name: string): Promise<void> {
     const [cluster, id, ...rest] = name.split('/');
     const folder = `${cluster}/${id}/`;
     if (rest.length === 0 || this.#swept.has(folder)) return;
     this.#swept.add(folder);
-    // without the right to see them uploads are possible all the same
+    // Uploads must work even without the permission to list them.
     await sweepUploads(this.#bucket, folder).catch(() => undefined);
   }
 }

@@ -1,19 +1,25 @@
-/** Where backups lie. A folder and a bucket are used alike; nothing else knows which one it is. */
+/**
+ * Defines the interface to a backup location. Folders and buckets both implement it, and callers do not distinguish
+ * them.
+ */
 
-/** Objects under names of segments with slashes between them: letters, digits, `_`, `-`, and `.` but not first. */
+/**
+ * Stores objects by name. A name consists of segments separated by slashes. A segment has letters, digits, `_`, `-` and
+ * `.`, and does not start with `.`.
+ */
 export interface Store {
-  /** For people: a path, or `s3://bucket/prefix`. Says nothing secret. */
+  /** The location for messages: a path or `s3://bucket/prefix`. It contains no secrets. */
   readonly place: string;
-  /** Of the key that encrypts what is written, before it leaves this process; '' for none. */
+  /** ID of the key for client-side encryption; '' for none. */
   readonly keyId: string;
   /**
-   * Makes an object. It has its name only when it is whole and durable, and whoever comes second loses: rejects
-   * with `Exists`. `sizeBytes` is how much `content` gives; other than that is an error. Memory stays flat.
+   * Creates an object, which becomes visible only when it is complete and durable. Rejects with `Exists` if the name is
+   * taken. `content` must yield exactly `sizeBytes`. Memory usage is bounded.
    */
   create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void>;
   /**
-   * The object from byte `from` on, which is at most its size. Rejects with `Missing`. What it gives may be changed by
-   * the next piece.
+   * Reads the object from byte `from`, which is at most its size. Rejects with `Missing`. The next chunk may overwrite
+   * the previous one.
    */
   read(name: string, from?: number): AsyncIterable<Uint8Array>;
   /**
@@ -22,9 +28,9 @@ export interface Store {
    * and, with a trailing slash, folders that are unreadable or symbolic links. Hidden entries are not reported.
    */
   list(prefix: string, onSkipped?: (name: string) => void): AsyncIterable<StoredObject>;
-  /** Names that are not there are as good as removed. */
+  /** Deletes the objects. Names that do not exist are ignored. */
   remove(names: readonly string[]): Promise<void>;
-  /** Lets go of connections. */
+  /** Closes the connections. */
   close(): void;
 }
 
@@ -35,25 +41,22 @@ export interface StoredObject {
 }
 
 export type StoreErrorCode =
-  /** There is an object of that name. */
+  /** An object with that name exists. */
   | 'Exists'
   | 'Missing'
-  /** The place itself is not there: a bucket, a folder. */
+  /** The bucket or folder itself does not exist. */
   | 'NoPlace'
-  /** The keys are wrong, or have no right to this. */
+  /** The credentials are wrong or lack the permission. */
   | 'Denied'
   | 'Full'
-  /** The store did not answer, or not in time; trying again may help. */
+  /** The store did not respond in time. A retry may succeed. */
   | 'Unreachable'
-  /** What came is not what was stored. */
+  /** The data that was read differs from the data that was stored. */
   | 'Damaged'
-  /** Anything else, in the store's own words. */
+  /** Any other error, with the store's own message. */
   | 'Failed';
 
-/**
- * What every method of a {@link Store} rejects with. The message names place and object, and what to do where that is
- * known.
- */
+/** The error of every {@link Store} method. The message names the location, the object and, if known, the fix. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly code: StoreErrorCode;
@@ -72,5 +75,5 @@ export function isObjectName(name: string): boolean {
 
 export function checkName(name: string): void {
   if (isObjectName(name)) return;
-  throw new StoreError('Failed', `${JSON.stringify(name)} is no name of an object`);
+  throw new StoreError('Failed', `${JSON.stringify(name)} is not a valid object name`);
 }

@@ -1,4 +1,4 @@
-/** Backups without a cluster, in a folder, and couriers that run in the process of a test. */
+/** Test helpers that create a backup in a folder without a cluster, and run backup jobs in the test's process. */
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -16,14 +16,14 @@ import { Driver } from '#node/keyspace/testing/driver.ts';
 import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
 
 const SLOTS: readonly (readonly SlotRange[])[] = [[[0, 8191]], [[8192, 16383]]];
-/** A hash tag in each of these. */
+/** One hash tag for each of these slot ranges. */
 const TAGS = ['b', 'a'];
 
 export function folderAt(path: string): Access {
   return { store: { kind: 'folder', path }, encryptionKeyFile: '' };
 }
 
-/** A backup of two shards, each with so many keys; the object name of its manifest, and what is in it. */
+/** Creates a backup of two shards with `keys` keys each. Returns the manifest and its object name. */
 export function makeBackup(
   folder: string,
   backup: string,
@@ -80,7 +80,7 @@ function write(folder: string, name: string, bytes: Uint8Array): void {
   writeFileSync(path, bytes);
 }
 
-/** Its last report. */
+/** Runs the task and returns its last report. */
 export async function lastReport(task: Task): Promise<Report | undefined> {
   const reports: Report[] = [];
   await run(task, (report) => reports.push(report));

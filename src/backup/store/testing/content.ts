@@ -1,9 +1,11 @@
-/** Content for stores, from a seed, so that nothing large has to be kept to compare it. */
+/**
+ * Generates test content for stores from a random seed, so that tests can compare large objects without keeping them.
+ */
 import { createHash } from 'node:crypto';
 
 const STAMP_EVERY = 512;
 
-/** `sizeBytes` of which no 512 are like any others, in chunks of an odd size out of one buffer that is used again. */
+/** Yields `sizeBytes` in which every 512-byte block is unique, in odd-sized chunks from one reused buffer. */
 export async function* noise(seed: number, sizeBytes: number): AsyncIterable<Uint8Array> {
   const buffer = Buffer.alloc(Math.min(sizeBytes, 1_000_003));
   let state = seed;
@@ -16,7 +18,7 @@ export async function* noise(seed: number, sizeBytes: number): AsyncIterable<Uin
     for (let i = 0; i + 4 <= chunk.length; i += STAMP_EVERY) chunk.writeUInt32LE(at + i, i);
     yield chunk;
     at += chunk.length;
-    // as a real source does
+    // Yield asynchronously, as a real source does.
     await Promise.resolve();
   }
 }
@@ -32,7 +34,7 @@ export async function textOf(content: AsyncIterable<Uint8Array>): Promise<string
   return text;
 }
 
-/** Of all after the first `from` bytes. */
+/** Returns the SHA-256 of the content after the first `from` bytes. */
 export async function digestOf(content: AsyncIterable<Uint8Array>, from = 0): Promise<string> {
   const hash = createHash('sha256');
   let skip = from;

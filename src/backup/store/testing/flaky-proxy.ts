@@ -1,17 +1,17 @@
-/** A bad line to a server of this test: connections through it end when it is told so. */
+/** A TCP proxy to a test server that breaks connections at points that the test chooses. */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Where a connection is cut: after so many bytes of a request, or of the answer. */
+/** Breaks a connection after this many bytes of the request or the response. */
 export interface Cut {
   readonly direction: 'request' | 'answer';
   readonly afterBytes: number;
 }
 
 export class BadLine {
-  /** Each is for the first connection that gets so far, and counts once. */
+  /** Each cut applies once, to the first connection that reaches it. */
   readonly cuts: Cut[] = [];
-  /** Connections that were cut. */
+  /** The number of connections that were cut. */
   cutCount = 0;
   endpoint = '';
   readonly #target: number;
@@ -23,7 +23,7 @@ export class BadLine {
     this.#server = createServer((client) => this.#join(client));
   }
 
-  /** To a port of loopback. */
+  /** Starts a proxy to a loopback port. */
   static async to(port: number): Promise<BadLine> {
     const line = new BadLine(port);
     line.#server.listen(0, '127.0.0.1');

@@ -1,8 +1,8 @@
-/** Servers of tests that stand in for a store, or for who gives its keys. */
+/** Starts test servers that mock a store or a credentials service. */
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 
-/** Has the server listen on a free port of this machine; where a store is told to look for it. */
+/** Makes the server listen on a free loopback port and returns its endpoint. */
 export async function listen(
   server: Server,
   scheme: 'http' | 'https' = 'http',

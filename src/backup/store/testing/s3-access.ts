@@ -1,10 +1,10 @@
-/** How a test reaches its own S3 server, and no other: nothing of this machine's settings counts. */
+/** Points a test at its own S3 server, ignoring the AWS settings of this machine. */
 import type { BucketPlace } from '../s3-bucket.ts';
 import { KEYS, type S3Server } from './s3-server.ts';
 
 const NOWHERE = '/dev/null';
 
-/** Takes away what this machine says about AWS, and sets these. */
+/** Clears this machine's AWS environment and sets `variables`. */
 export function setAwsEnvironment(variables: Readonly<Record<string, string>>): void {
   for (const name of Object.keys(process.env)) {
     if (name.startsWith('AWS_')) delete process.env[name];

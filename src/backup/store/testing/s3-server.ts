@@ -1,4 +1,4 @@
-/** A real S3 server for tests: versitygw on a free port of loopback, with what it stores in a folder. */
+/** Runs a real S3 server for tests: versitygw on a free loopback port, storing its objects in a folder. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -8,12 +8,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 const TOOLS = join(import.meta.dirname, '../../../../node_modules/.bin');
 
-/** The program; null when there is none. `sh bin/setup --test` unpacks the one that comes with the lab. */
+/**
+ * Path of the program; undefined if it is not installed. `sh bin/setup --test` unpacks the copy that comes with the
+ * lab.
+ */
 export const VERSITY = [...(process.env['PATH'] ?? '').split(delimiter), TOOLS]
   .map((folder) => join(folder, 'versitygw'))
   .find((program) => spawnSync(program, ['--version']).status === 0);
 
-/** The only keys that it takes. */
+/** The only credentials that the server accepts. */
 export const KEYS = { id: 'tester', secret: 'of-the-tester' };
 
 export interface S3Options {
@@ -55,7 +58,7 @@ export class S3Server {
     return new S3Server(chosen, `${scheme}://127.0.0.1:${chosen}`, started);
   }
 
-  /** As when its machine dies. */
+  /** Kills the server with SIGKILL, as if its machine had failed. */
   async kill(): Promise<void> {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
     this.#process.kill('SIGKILL');
