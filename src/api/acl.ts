@@ -1,22 +1,22 @@
-/** ACL: the users that a cluster admits. */
+/** Declares the ACL resource, which lists the users that can connect to a cluster. */
 import { conditions, observedGeneration, USER_NAME } from './schema/blocks.ts';
 import { nameRule, rule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import { choice, object, present, set, text } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
-/** The ACL that exists without an object: everyone may do everything. */
+/** The built-in ACL, which has no object. It allows every client to run every command. */
 export const OPEN_ACCESS = 'open-access';
 
-/** What `andMore` makes, with room. */
+/** Fits the output of `andMore`, with a margin. */
 const SENTENCE = { maxLength: 1024 };
 
 const userName = text('The name of a User.', USER_NAME);
 
-export const aclSpec = object('Who is admitted.', {
+export const aclSpec = object('The desired state of the ACL.', {
   userNames: present(
     set(
-      'The users admitted; nobody when empty. The user default is off unless a User of that name exists.',
+      'Names of the Users that can connect. If the list is empty, no client can authenticate. The default user is disabled unless a User named default exists.',
       userName,
       100,
     ),
@@ -25,22 +25,22 @@ export const aclSpec = object('Who is admitted.', {
 
 export type AclSpec = ValueOf<typeof aclSpec>;
 
-export const aclStatus = object('What has become of the ACL.', {
+export const aclStatus = object('The observed state of the ACL.', {
   observedGeneration,
-  phase: choice('For display; the conditions decide.', [
+  phase: choice('A summary for display. Use the conditions in automation.', [
     'active',
     'modifying',
     'deleting',
     'failed',
   ]),
-  userNames: present(set('The users admitted.', userName, 100)),
+  userNames: present(set('The users in the ACL.', userName, 100)),
   clusters: present(set('The clusters that use the ACL.', text('A cluster.', USER_NAME), 500)),
-  pendingChanges: object('Changes that not every member has yet.', {
-    userNamesToAdd: present(set('Users about to be admitted.', userName, 100)),
-    userNamesToRemove: present(set('Users about to be refused.', userName, 100)),
+  pendingChanges: object('Changes that are not yet applied on every member.', {
+    userNamesToAdd: present(set('Users that are being added.', userName, 100)),
+    userNamesToRemove: present(set('Users that are being removed.', userName, 100)),
   }),
-  display: object('The lists as text: columns of `kubectl get` show lists as JSON.', {
-    users: text('The users admitted.', SENTENCE),
+  display: object('The lists as text, for the columns of `kubectl get`.', {
+    users: text('The users in the ACL.', SENTENCE),
     clusters: text('The clusters that use the ACL.', SENTENCE),
   }),
   conditions,

@@ -1,22 +1,25 @@
-/** Where backups lie: the same block in a MemoryCluster, in a Snapshot and in `restoreFrom`. */
+/** Declares the backup location block that MemoryCluster, Snapshot and `restoreFrom` share. */
 import { objectName, requiredName } from './schema/blocks.ts';
 import { rule } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
 import { choice, defaulted, flag, object, present, required, text } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
-/** Folders with slashes between them; none begins with a dot. */
+/** Folder names separated by slashes. No name starts with a dot. */
 const FOLDERS = {
   maxLength: 512,
   pattern: '^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$',
 };
 
-const volumeClaim = object('A volume, through its claim in the same namespace.', {
+const volumeClaim = object('Stores backups on a PersistentVolumeClaim in the same namespace.', {
   name: requiredName('The name of the PersistentVolumeClaim.'),
-  path: defaulted(text('A folder in the volume; its root when unset.', FOLDERS), ''),
+  path: defaulted(
+    text('The folder on the volume. Defaults to the root of the volume.', FOLDERS),
+    '',
+  ),
 });
 
-const s3 = object('A bucket of S3, or of a store that speaks its protocol.', {
+const s3 = object('Stores backups in a bucket of Amazon S3 or an S3-compatible object store.', {
   bucket: required(
     text('The name of the bucket, which must exist.', {
       minLength: 1,
@@ -24,12 +27,18 @@ const s3 = object('A bucket of S3, or of a store that speaks its protocol.', {
       pattern: '^[a-zA-Z0-9][-._a-zA-Z0-9]*$',
     }),
   ),
-  prefix: defaulted(text('What all names in the bucket begin with, without a slash.', FOLDERS), ''),
+  prefix: defaulted(
+    text('The prefix of all object names, without a leading or trailing slash.', FOLDERS),
+    '',
+  ),
   endpoint: defaulted(
-    text('The URL of the store, such as https://minio.example:9000; AWS itself when unset.', {
-      maxLength: 1024,
-      pattern: '^(https?://[^ /]+(/[^ ]*)?)?$',
-    }),
+    text(
+      'The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.',
+      {
+        maxLength: 1024,
+        pattern: '^(https?://[^ /]+(/[^ ]*)?)?$',
+      },
+    ),
     '',
   ),
   region: defaulted(
@@ -37,19 +46,21 @@ const s3 = object('A bucket of S3, or of a store that speaks its protocol.', {
     'us-east-1',
   ),
   pathStyle: defaulted(
-    flag('Is the bucket a part of the path, as many stores want it, and not of the host name?'),
+    flag(
+      'Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.',
+    ),
     false,
   ),
   secretName: objectName(
-    'A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset ' +
-      'the identity of the ServiceAccount counts.',
+    'A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the ' +
+      'identity of the ServiceAccount is used.',
   ),
   serviceAccountName: objectName(
-    'The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.',
+    'The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.',
   ),
-  caSecretName: objectName('A Secret with ca.crt, by which the certificate of the store is known.'),
+  caSecretName: objectName('A Secret whose ca.crt verifies the certificate of the object store.'),
   serverSideEncryption: defaulted(
-    choice('Encryption by the store: AES256 or aws:kms; what the bucket says when unset.', [
+    choice('Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket.', [
       '',
       'AES256',
       'aws:kms',
@@ -57,48 +68,48 @@ const s3 = object('A bucket of S3, or of a store that speaks its protocol.', {
     '',
   ),
   kmsKeyId: defaulted(
-    text('The key for aws:kms; that of the bucket when unset.', { maxLength: 2048 }),
+    text('The KMS key for aws:kms. Defaults to the key of the bucket.', { maxLength: 2048 }),
     '',
   ),
 });
 
 const encryption = present(
-  object('Encryption before anything leaves the cluster.', {
+  object('Encrypts the backup before it leaves the cluster.', {
     secretName: objectName(
-      'The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.',
+      'The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.',
     ),
   }),
 );
 
 const places = { volumeClaim, s3, encryption };
 
-/** A place for backups; without `volumeClaim` and `s3` it is none. */
+/** Declares a backup location field. The location is unset if it has neither `volumeClaim` nor `s3`. */
 export function backupPlace(description: string) {
   return present(object(description, places));
 }
 
-export const someBackupPlace = object('Where the backup lies.', places);
+export const someBackupPlace = object('The location of the backup.', places);
 
 export type BackupPlace = ValueOf<typeof someBackupPlace>;
 
-/** Is there a place at all? */
+/** Returns whether the location is set. */
 export function isPlace({ volumeClaim, s3 }: BackupPlace): boolean {
   return volumeClaim !== undefined || s3 !== undefined;
 }
 
-/** Is everything encrypted before it goes there? */
+/** Returns whether backups are encrypted before they are sent to the location. */
 export function isEncrypted({ encryption }: BackupPlace): boolean {
   return encryption.secretName !== '';
 }
 
-/** For people. */
+/** Formats the location for messages and status. */
 export function describePlace({ volumeClaim, s3 }: BackupPlace): string {
   if (s3 !== undefined) return `s3://${s3.bucket}${s3.prefix === '' ? '' : `/${s3.prefix}`}`;
   const { name = '', path = '' } = volumeClaim ?? {};
   return `volume claim ${name}${path === '' ? '' : `, folder ${path}`}`;
 }
 
-/** Not a claim and a bucket at a time in `field`. */
+/** Returns the rule that `field` must not set both a volume claim and a bucket. */
 export function onePlaceRule<Field extends string>(
   id: string,
   field: Field,
@@ -108,7 +119,7 @@ export function onePlaceRule<Field extends string>(
     name: 'OnePlace',
     field,
     cel: `!has(self.${field}) || !has(self.${field}.volumeClaim) || !has(self.${field}.s3)`,
-    message: `${field} lie either in volumeClaim or in s3`,
+    message: `${field} must set only one of volumeClaim and s3`,
     check: ({ [field]: place }) => place.volumeClaim === undefined || place.s3 === undefined,
   });
 }

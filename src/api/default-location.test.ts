@@ -10,17 +10,25 @@ test.for([
   ['nothing', {}, 's3://all', 'common-key'],
   ['a key alone', { encryption: { secretName: 'own-key' } }, 's3://all', 'own-key'],
   ['a place', { volumeClaim: { name: 'own' } }, 'volume claim own', ''],
-] as const)('what a cluster names goes before the default: %s', ([, backups, where, key]) => {
-  const kind = 'MemoryCluster';
-  const manifest = { apiVersion: API_VERSION, kind, metadata: { name: 'shop' }, spec: { backups } };
-  const place = parseDefaultPlace(FOR_ALL);
-  const cluster = withDefaultPlace(parseManifest(kind, manifest), place.ok ? place.value : null);
-  if (!cluster.ok) throw new Error(describeErrors(cluster.errors));
-  const found = cluster.value.spec.backups;
-  expect([describePlace(found), found.encryption.secretName]).toEqual([where, key]);
-});
+] as const)(
+  'the backup settings of a cluster override the default: %s',
+  ([, backups, where, key]) => {
+    const kind = 'MemoryCluster';
+    const manifest = {
+      apiVersion: API_VERSION,
+      kind,
+      metadata: { name: 'shop' },
+      spec: { backups },
+    };
+    const place = parseDefaultPlace(FOR_ALL);
+    const cluster = withDefaultPlace(parseManifest(kind, manifest), place.ok ? place.value : null);
+    if (!cluster.ok) throw new Error(describeErrors(cluster.errors));
+    const found = cluster.value.spec.backups;
+    expect([describePlace(found), found.encryption.secretName]).toEqual([where, key]);
+  },
+);
 
-test('an empty block is no place', () => {
+test('an empty block sets no default location', () => {
   expect(parseDefaultPlace({})).toEqual({ ok: true, value: null });
 });
 
@@ -28,7 +36,7 @@ test.for([
   [{ s3: {} }, 'backups.s3.bucket'],
   [{ s3: { bucket: 'all', regoin: 'x' } }, 'backups.s3.regoin'],
   [{ ...FOR_ALL, volumeClaim: { name: 'too' } }, 'OnePlace'],
-] as const)('%j is refused with what is wrong', ([backups, words]) => {
+] as const)('%j is rejected with an error that names the fault', ([backups, words]) => {
   const place = parseDefaultPlace(backups);
   expect(place.ok ? '' : describeErrors(place.errors)).toContain(words);
 });

@@ -1,4 +1,4 @@
-/** The place for backups that the operator gives to all clusters that name none. */
+/** Applies the operator's default backup location to clusters that do not set their own. */
 import { isEncrypted, isPlace } from './backups.ts';
 import type { BackupPlace } from './backups.ts';
 import { API_VERSION } from './kinds.ts';
@@ -6,7 +6,7 @@ import type { MemoryCluster } from './kinds.ts';
 import { parseManifest } from './schema/parse.ts';
 import type { Parsed } from './schema/parse.ts';
 
-/** Judges `backups` as it would be judged in the spec of a cluster. Null when it names no place. */
+/** Validates `backups` like `spec.backups` of a cluster. The value is null if it sets no location. */
 export function parseDefaultPlace(backups: unknown): Parsed<BackupPlace | null> {
   const kind = 'MemoryCluster';
   const manifest = { apiVersion: API_VERSION, kind, metadata: { name: 'any' }, spec: { backups } };
@@ -16,7 +16,7 @@ export function parseDefaultPlace(backups: unknown): Parsed<BackupPlace | null> 
   return { ok: true, value: isPlace(place) ? place : null };
 }
 
-/** The cluster as if it named `place`, unless it names one. A key for encryption that it names stays. */
+/** Returns the cluster with `place` as its backup location, unless it has one. The cluster's encryption key is kept. */
 export function withDefaultPlace(
   cluster: Parsed<MemoryCluster>,
   place: BackupPlace | null,

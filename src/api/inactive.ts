@@ -1,12 +1,12 @@
 /**
- * Fields that are accepted but do nothing: yet, without `backups`, or without automatic snapshots. They are named in
- * `status.inactiveFields`, so that nobody relies on them by mistake. A field leaves this table in the change that makes
- * it work. Of parameters `#node/config/parameters.ts` knows.
+ * Finds spec fields that are accepted but have no effect, because they are not implemented or because they need
+ * `backups` or automatic snapshots. `status.inactiveFields` lists them, so that users do not rely on them by mistake.
+ * Remove a field from this table in the change that implements it. `#node/config/parameters.ts` handles parameters.
  */
 import { isPlace } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 
-/** Field path → has the user set it to something that would matter? */
+/** For each field path, a function that returns whether the field is set but has no effect. */
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
   parameterGroupName: (spec) => spec.parameterGroupName !== '',
   snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !isPlace(spec.backups),
@@ -22,7 +22,7 @@ function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec):
   return snapshotRetentionLimit > 0 && isPlace(backups);
 }
 
-/** The fields of `spec` that are set and do nothing yet, in the order of the table. */
+/** Returns the fields of `spec` that are set but have no effect, in table order. */
 export function inactiveFields(spec: MemoryClusterSpec): readonly string[] {
   return Object.entries(INACTIVE)
     .filter(([, isSet]) => isSet(spec))

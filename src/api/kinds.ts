@@ -1,6 +1,6 @@
 /**
- * The four kinds, and what the API server needs to know of them besides their fields. Everything that
- * names a kind, its plural or a short name reads it here.
+ * Defines the four custom resource kinds: their names, printer columns, rules and subresources. All code takes kind
+ * names, plurals and short names from this file.
  */
 import { aclRootRules, aclSpec, aclStatus } from './acl.ts';
 import type { AclSpec, AclStatus } from './acl.ts';
@@ -38,7 +38,7 @@ export interface ResourceOf {
 
 export type Kind = keyof ResourceOf;
 
-/** A column of `kubectl get`: one value, for lists are shown as JSON. `wide` ones come with `-o wide` only. */
+/** A column of `kubectl get`. It must be a scalar, because lists print as JSON. `wide` columns need `-o wide`. */
 export interface Column {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'date';
@@ -54,7 +54,7 @@ export interface KindDefinition {
   readonly description: string;
   readonly spec: Node;
   readonly status: Node;
-  /** Rules on the whole object, of which CEL sees only the name. */
+  /** Rules on the root object. CEL can access only the name in its metadata. */
   readonly rootRules: readonly Rule<Named>[];
   readonly specRules: readonly Rule<never>[];
   readonly columns: readonly Column[];
@@ -78,7 +78,8 @@ const memoryCluster: KindDefinition = {
   plural: 'memoryclusters',
   singular: 'memorycluster',
   shortName: 'hfc',
-  description: 'A durable in-memory database: shards that together own the 16384 slots.',
+  description:
+    'A durable, Redis-compatible in-memory database. Its shards together own the 16384 hash slots.',
   spec: memoryClusterSpec,
   status: memoryClusterStatus,
   rootRules: [nameRule('N1')],
@@ -106,7 +107,7 @@ const user: KindDefinition = {
   plural: 'users',
   singular: 'user',
   shortName: 'hfu',
-  description: 'A user of clusters: what it may do and its passwords.',
+  description: 'A Redis user, with its permissions and passwords.',
   spec: userSpec,
   status: userStatus,
   rootRules: userRootRules,
@@ -125,7 +126,7 @@ const acl: KindDefinition = {
   plural: 'acls',
   singular: 'acl',
   shortName: 'hfa',
-  description: 'The users that a cluster admits.',
+  description: 'The list of users that can connect to a cluster.',
   spec: aclSpec,
   status: aclStatus,
   rootRules: aclRootRules,
@@ -144,7 +145,7 @@ const snapshot: KindDefinition = {
   plural: 'snapshots',
   singular: 'snapshot',
   shortName: 'hfs',
-  description: 'A backup of a whole cluster, kept outside it.',
+  description: 'A backup of a whole cluster, stored outside the cluster.',
   spec: snapshotSpec,
   status: snapshotStatus,
   rootRules: [],

@@ -1,13 +1,13 @@
-/** The CEL rules of MemoryCluster (S1, S2, …), each beside the function that says the same. */
+/** Defines the validation rules of MemoryCluster (S1, S2, …), each as CEL and as an equivalent function. */
 import { onePlaceRule } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
 
-/** Most members that hold data, over all shards; MemoryDB's limit. */
+/** The maximum number of data members across all shards. MemoryDB has the same limit. */
 export const MAX_DATA_MEMBERS = 500;
 
-/** Ports of the members that clients cannot have: metrics, admin, peer. */
+/** Ports that cannot be the client port: metrics, admin, peer and heartbeat. */
 export const RESERVED_PORTS: readonly number[] = [9121, 9443, 16379, 16380];
 
 type Resources = MemoryClusterSpec['resources'];
@@ -18,14 +18,14 @@ function hasMemoryLimit(resources: Resources): boolean {
   return unset || limits.memory !== undefined;
 }
 
-/** The CEL of S6 for the resources at `path`; unset resources pass. */
+/** Returns the CEL of rule S6 for the resources at `path`. Unset resources pass. */
 function memoryLimitCel(path: string): string {
   const given = (amount: string): string => `${path}.?${amount}.hasValue()`;
   const others = ['requests.?cpu', 'requests.?memory', 'limits.?cpu'].map(given);
   return `${given('limits.?memory')} || !(${others.join(' || ')})`;
 }
 
-/** May a user give a pod this label or annotation? */
+/** Returns whether a user may set this label or annotation on a pod. */
 function isFree(key: string): boolean {
   return !key.startsWith('holdfast.dev/') && !key.startsWith('app.kubernetes.io/');
 }
@@ -40,7 +40,7 @@ function freeKeysCel(path: string): string {
 type Peer = NonNullable<MemoryClusterSpec['access']['from']>[number];
 type Selector = NonNullable<Peer['podSelector']>;
 
-/** Either addresses or selectors, and something at all. */
+/** Returns whether the peer has an address block or selectors, but not both. */
 function isOneKind({ ipBlock, podSelector, namespaceSelector }: Peer): boolean {
   const selects = podSelector !== undefined || namespaceSelector !== undefined;
   return selects !== (ipBlock !== undefined);
@@ -59,14 +59,14 @@ function goodValuesCel(path: string): string {
   );
 }
 
-/** The CEL `test` of every `peer` that may connect. */
+/** Returns CEL that applies `test` to every `peer` in `access.from`. */
 function peersCel(test: string): string {
   return `!has(self.access) || !has(self.access.from) || self.access.from.all(peer, ${test})`;
 }
 
 const MANIFEST = ['restoreFrom', 'manifest'];
 const ORIGIN = ['restoreFrom', 'snapshotName'];
-/** Has restoreFrom.backups this kind of place? */
+/** CEL that tests whether `restoreFrom.backups` has each kind of location. */
 const [IN_VOLUME, IN_BUCKET] = ['volumeClaim', 's3'].map(
   (kind) => `self.restoreFrom.?backups.?${kind}.hasValue()`,
 );
@@ -95,7 +95,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'PortReserved',
     field: 'port',
     cel: `!(self.port in [${RESERVED_PORTS.join(', ')}])`,
-    message: `port must not be ${RESERVED_PORTS.join(', ')}: members use these themselves`,
+    message: `port must not be ${RESERVED_PORTS.join(', ')}: these ports are reserved`,
     check: (self) => !RESERVED_PORTS.includes(self.port),
   }),
   rule({
@@ -103,7 +103,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'PlainNeedsOpenAccess',
     field: 'aclName',
     cel: "self.tlsEnabled || self.aclName == 'open-access'",
-    message: 'without TLS the ACL must be open-access: passwords would travel in the clear',
+    message: 'aclName must be open-access if TLS is disabled: passwords would be sent in plaintext',
     check: (self) => self.tlsEnabled || self.aclName === 'open-access',
   }),
   rule({
@@ -111,7 +111,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'MemoryLimit',
     field: 'resources',
     cel: memoryLimitCel('self.?resources'),
-    message: 'resources, when set, must have limits.memory: maxmemory follows from it',
+    message: 'resources, when set, must have limits.memory: maxmemory is derived from it',
     check: (self) => hasMemoryLimit(self.resources),
   }),
   rule({
@@ -139,7 +139,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'OneSource',
     field: 'tls',
     cel: "!(has(self.tls.issuerRef) && self.tls.?secretName.orValue('') != '')",
-    message: 'tls.issuerRef and tls.secretName exclude each other',
+    message: 'tls.issuerRef and tls.secretName are mutually exclusive',
     check: (self) => self.tls.issuerRef === undefined || self.tls.secretName === '',
   }),
   rule({
@@ -156,7 +156,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     field: 'access.from',
     cel: peersCel('has(peer.ipBlock) != (has(peer.podSelector) || has(peer.namespaceSelector))'),
     message:
-      'a peer of access.from has either ipBlock, or podSelector or namespaceSelector or both',
+      'each peer in access.from must set either ipBlock or a selector (podSelector, namespaceSelector or both)',
     onlyWhenWritten: true,
     check: (self) => (self.access.from ?? []).every(isOneKind),
   }),
@@ -168,7 +168,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
       `${goodValuesCel('peer.podSelector')} && ${goodValuesCel('peer.namespaceSelector')}`,
     ),
     message:
-      'in selectors of access.from, In and NotIn need values, Exists and DoesNotExist have none',
+      'in the selectors of access.from, In and NotIn require values; Exists and DoesNotExist allow none',
     onlyWhenWritten: true,
     check: (self) =>
       (self.access.from ?? []).every(
@@ -180,7 +180,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'LoggedReadsNeedSync',
     field: 'reads',
     cel: "self.reads == 'lease' || self.durability == 'sync'",
-    message: 'reads: log needs durability: sync',
+    message: 'reads: log requires durability: sync',
     check: (self) => self.reads === 'lease' || self.durability === 'sync',
   }),
   rule({
@@ -188,7 +188,8 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'PlainIsOneShard',
     field: 'clusterMode',
     cel: 'self.clusterMode || self.numShards == 1',
-    message: 'clusterMode: false needs numShards: 1, since a plain Redis has all keys in one place',
+    message:
+      'clusterMode: false requires numShards: 1, because standalone mode keeps all keys in one shard',
     check: (self) => self.clusterMode || self.numShards === 1,
   }),
   onePlaceRule('S16', 'backups'),
@@ -202,7 +203,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
       `${orEmpty('self', MANIFEST)} != '' && ${IN_VOLUME} != ${IN_BUCKET} : ` +
       `${orEmpty('self', MANIFEST)} == '' && !${IN_VOLUME} && !${IN_BUCKET})`,
     message:
-      'restoreFrom names either a Snapshot, by snapshotName, or a backup, by manifest and backups with volumeClaim or s3',
+      'restoreFrom must set either snapshotName, or manifest together with backups.volumeClaim or backups.s3',
     check: ({ restoreFrom }) => restoreFrom === undefined || isOneOrigin(restoreFrom),
   }),
   rule({
@@ -210,7 +211,7 @@ const judged: readonly Rule<MemoryClusterSpec>[] = [
     name: 'OneOrigin',
     field: 'restoreFrom',
     cel: `!has(self.restoreFrom) || ${orEmpty('self', ['snapshotName'])} == ''`,
-    message: 'snapshotName and restoreFrom exclude each other',
+    message: 'snapshotName and restoreFrom are mutually exclusive',
     check: (self) => self.restoreFrom === undefined || self.snapshotName === '',
   }),
 ];
@@ -237,7 +238,7 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
     name: 'RestoreImmutable',
     field: 'snapshotName',
     cel: `${orEmpty('self', ['snapshotName'])} == ${orEmpty('oldSelf', ['snapshotName'])}`,
-    message: 'snapshotName cannot be changed: only a new cluster starts from a snapshot',
+    message: 'snapshotName cannot be changed: only a new cluster can be restored from a snapshot',
     check: (self, old) => self.snapshotName === old.snapshotName,
   }),
   transition({
@@ -247,7 +248,7 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
     cel: [MANIFEST, ORIGIN]
       .map((path) => `${orEmpty('self', path)} == ${orEmpty('oldSelf', path)}`)
       .join(' && '),
-    message: 'restoreFrom cannot name another backup: only a new cluster starts from one',
+    message: 'restoreFrom cannot be changed to another backup: only a new cluster can be restored',
     check: (self, old) =>
       self.restoreFrom?.manifest === old.restoreFrom?.manifest &&
       self.restoreFrom?.snapshotName === old.restoreFrom?.snapshotName,
@@ -268,7 +269,7 @@ const transitions: readonly Rule<MemoryClusterSpec>[] = [
     name: 'ClusterModeStays',
     field: 'clusterMode',
     cel: 'self.clusterMode || (has(oldSelf.clusterMode) && !oldSelf.clusterMode)',
-    message: 'clusterMode cannot be turned off: only a new cluster can be a plain Redis',
+    message: 'clusterMode cannot be turned off: only a new cluster can use standalone mode',
     check: (self, old) => self.clusterMode || !old.clusterMode,
   }),
 ];

@@ -1,7 +1,7 @@
 /**
- * The status of a MemoryCluster. It holds only what changes on events; numbers that move are metrics.
- * It never decides anything that a restored object without status would decide otherwise, except the
- * choices made once (`effective`), which the identity ConfigMaps and the claims repeat.
+ * Declares the status of a MemoryCluster. The status holds only values that change on events; continuously changing
+ * numbers are metrics. The operator must make the same decisions for an object that was restored without its status.
+ * The exception is the one-time choices in `effective`, which the identity ConfigMaps and the claims also record.
  */
 import { conditions, moment, observedGeneration, resources } from './schema/blocks.ts';
 import {
@@ -22,63 +22,88 @@ const word = { maxLength: 63 };
 const reference = { maxLength: 253 };
 
 const member = object('A member of the shard.', {
-  name: required(text('The name, such as shop-0001-001.', word)),
-  memberId: text('The identity on its disk.', word),
-  kind: required(choice('Does it hold the keyspace or only the log?', ['data', 'log'])),
-  role: choice('What it does at present.', ['primary', 'replica', 'log', 'unformed']),
-  zone: text('The zone of its node.', word),
-  voter: flag('Does it vote?'),
+  name: required(text('The name of the member, such as shop-0001-001.', word)),
+  memberId: text('The ID stored on the disk of the member.', word),
+  kind: required(
+    choice('data: holds the keyspace and the log. log: holds only the log.', ['data', 'log']),
+  ),
+  role: choice('The current role of the member.', ['primary', 'replica', 'log', 'unformed']),
+  zone: text('The zone of the Kubernetes node that runs the member.', word),
+  voter: flag('Whether the member is a Raft voter.'),
   state: required(
-    choice('How it is.', ['creating', 'available', 'updating', 'unreachable', 'deleting']),
+    choice('The state of the member.', [
+      'creating',
+      'available',
+      'updating',
+      'unreachable',
+      'deleting',
+    ]),
   ),
 });
 
 const shard = object('A shard.', {
-  name: required(text('The name, such as 0001.', word)),
+  name: required(text('The name of the shard, such as 0001.', word)),
   slots: present(
-    list('The ranges of slots that it owns.', text('A range, such as 0-5460.', word), 1024),
+    list('The slot ranges that the shard owns.', text('A range, such as 0-5460.', word), 1024),
   ),
   state: required(
-    choice('How it is.', ['creating', 'available', 'degraded', 'unavailable', 'deleting']),
+    choice('The state of the shard.', [
+      'creating',
+      'available',
+      'degraded',
+      'unavailable',
+      'deleting',
+    ]),
   ),
-  bootstrapped: required(flag('Has the shard been formed?')),
+  bootstrapped: required(flag('Whether the shard has been formed.')),
   primary: text('The name of the primary.', word),
-  term: integer('The term of the primary.', { minimum: 0 }),
-  members: present(listByKey('Its members.', member, { mapKey: 'name', maxItems: 20 })),
+  term: integer('The Raft term of the primary.', { minimum: 0 }),
+  members: present(
+    listByKey('The members of the shard.', member, { mapKey: 'name', maxItems: 20 }),
+  ),
 });
 
-const effective = object('The last accepted values, and the choices that were made once.', {
-  numShards: integer('Shards.', { minimum: 0 }),
-  numReplicasPerShard: integer('Replicas of each shard.', { minimum: 0 }),
-  image: text('The image of the members.', { maxLength: 1024 }),
-  maintenanceWindow: text('The weekly time (UTC) for changes that wait.', word),
-  engineVersion: text('The command level.', word),
-  resources: resources('Requests and limits of data members.'),
-  maxmemoryBytes: integer('Memory for keys and values of each data member.', { minimum: 0 }),
-  storageSize: text('Size of each volume.', word),
-  zoneSpread: choice('How members are spread over zones.', ['Required', 'Preferred', 'Disabled']),
-  durability: choice('How durable writes are.', ['sync', 'async']),
+const effective = object(
+  'The last accepted spec values, and the defaults that the operator chose once.',
+  {
+    numShards: integer('Shards.', { minimum: 0 }),
+    numReplicasPerShard: integer('The number of replicas in each shard.', { minimum: 0 }),
+    image: text('The image of the members.', { maxLength: 1024 }),
+    maintenanceWindow: text('The weekly window (UTC) for deferred changes.', word),
+    engineVersion: text('The Redis version that the cluster is compatible with.', word),
+    resources: resources('Requests and limits of data members.'),
+    maxmemoryBytes: integer('The memory for keys and values on each data member, in bytes.', {
+      minimum: 0,
+    }),
+    storageSize: text('The size of each volume.', word),
+    zoneSpread: choice('The policy for spreading members across zones.', [
+      'Required',
+      'Preferred',
+      'Disabled',
+    ]),
+    durability: choice('The durability mode of writes.', ['sync', 'async']),
+  },
+);
+
+const command = object('A finished operation that was requested by annotation.', {
+  name: required(text('The name of the operation.', word)),
+  token: required(text('The token of the request.', word)),
+  result: required(text('The result of the operation.', reference)),
+  refusedWriteMs: decimal('How long writes were unavailable, in milliseconds.', { minimum: 0 }),
+  time: required(moment('The time when the operation finished.')),
 });
 
-const command = object('A command given by annotation.', {
-  name: required(text('The command.', word)),
-  token: required(text('The token that it was given with.', word)),
-  result: required(text('How it went.', reference)),
-  refusedWriteMs: decimal('For how long writes were refused.', { minimum: 0 }),
-  time: required(moment('When it ended.')),
-});
-
-const runningCommand = object('A restart or a rebuild that is under way.', {
-  name: required(text('The command.', word)),
-  token: required(text('The token that it was given with.', word)),
+const runningCommand = object('A restart or rebuild in progress.', {
+  name: required(text('The name of the operation.', word)),
+  token: required(text('The token of the request.', word)),
   members: present(
     list(
-      'Members that are not back yet.',
+      'The members for which the operation has not finished.',
       object('A member.', {
-        name: required(text('Its name.', word)),
-        uid: required(text('Of the pod or the claim that it gives up.', word)),
+        name: required(text('The name of the member.', word)),
+        uid: required(text('The UID of the pod or claim that is being replaced.', word)),
       }),
-      // 500 shards of 7 voters
+      // 500 shards with 7 voters each.
       3500,
     ),
   ),
@@ -89,9 +114,9 @@ const endpointFields = {
   port: required(integer('The port.', { minimum: 1, maximum: 65535 })),
 };
 
-export const memoryClusterStatus = object('What the cluster is.', {
+export const memoryClusterStatus = object('The observed state of the cluster.', {
   observedGeneration,
-  phase: choice('For display; the conditions decide.', [
+  phase: choice('A summary for display. Use the conditions in automation.', [
     'creating',
     'available',
     'updating',
@@ -101,60 +126,80 @@ export const memoryClusterStatus = object('What the cluster is.', {
     'create-failed',
     'restore-failed',
   ]),
-  clusterId: text('The identity of the cluster.', word),
+  clusterId: text('The unique ID of the cluster.', word),
   endpoint: object(
-    'Where clients connect that speak the cluster protocol, and with clusterMode false all.',
+    'The endpoint for Redis Cluster clients. If clusterMode is false, it is the endpoint for all clients.',
     endpointFields,
   ),
   primaryEndpoint: object(
-    'Where programs connect that know no clusters: the primary. Only a cluster of one shard has it.',
+    'The endpoint of the primary, for clients without cluster support. Set only if the cluster has one shard.',
     endpointFields,
   ),
   connectionSecretName: text('The Secret with hosts, port, URIs and CA for clients.', reference),
-  reachableFrom: text('From where clients can connect, as spec.access and spec.aclName say.', {
-    maxLength: 1024,
-  }),
+  reachableFrom: text(
+    'The sources that can connect, as determined by spec.access and spec.aclName.',
+    {
+      maxLength: 1024,
+    },
+  ),
   effective,
-  availabilityMode: choice('Do the actual zones of the members survive the loss of one?', [
-    'MultiAZ',
-    'SingleAZ',
-  ]),
-  ready: text('Shards that serve, of all.', word),
+  availabilityMode: choice(
+    'MultiAZ if the current placement of the members survives the loss of one zone; otherwise SingleAZ.',
+    ['MultiAZ', 'SingleAZ'],
+  ),
+  ready: text('The number of serving shards out of all shards.', word),
   selector: text('Selects the replicas of one shard, for the scale subresource.', reference),
   shards: present(listByKey('The shards.', shard, { mapKey: 'name', maxItems: 500 })),
-  acl: object('The ACL in force.', {
-    name: required(text('Its name.', word)),
-    appliedRevision: required(integer('The least revision over the members.', { minimum: 0 })),
-    desiredRevision: required(integer('The revision that they shall have.', { minimum: 0 })),
+  acl: object('The applied ACL.', {
+    name: required(text('The name of the ACL.', word)),
+    appliedRevision: required(
+      integer('The lowest revision that any member has applied.', { minimum: 0 }),
+    ),
+    desiredRevision: required(
+      integer('The revision that all members should apply.', { minimum: 0 }),
+    ),
   }),
-  certificates: object('When the certificates end.', {
-    servingNotAfter: moment('The certificate that clients see.'),
-    peerNotAfter: moment('The first of the certificates between members.'),
+  certificates: object('The expiry times of the certificates.', {
+    servingNotAfter: moment('The expiry time of the certificate that is presented to clients.'),
+    peerNotAfter: moment('The earliest expiry time of the certificates used between members.'),
   }),
-  pendingUpdates: object('Changes under way.', {
-    resharding: object('Slots on the move.', {
-      progressPercentage: required(decimal('How far it is.', { minimum: 0, maximum: 100 })),
-      slots: integer('How many move in all.', { minimum: 0 }),
+  pendingUpdates: object('Changes that are pending or in progress.', {
+    resharding: object('The slot migration in progress.', {
+      progressPercentage: required(
+        decimal('The progress of the migration, in percent.', { minimum: 0, maximum: 100 }),
+      ),
+      slots: integer('The total number of slots to migrate.', { minimum: 0 }),
     }),
-    members: present(list('Members that still have to change.', text('A member.', word), 500)),
-    image: text('The image that all members will get.', { maxLength: 1024 }),
-    waitingFor: text('What the change waits for.', word),
-    notBefore: moment('When the maintenance window that it waits for opens.'),
-    begun: flag('Was it let through? Then it goes on outside the maintenance window.'),
+    members: present(list('The members that are not updated yet.', text('A member.', word), 500)),
+    image: text('The image that is being rolled out.', { maxLength: 1024 }),
+    waitingFor: text('The reason that the change is waiting.', word),
+    notBefore: moment('The start of the maintenance window that the change is waiting for.'),
+    begun: flag(
+      'Whether the change has started. A started change continues outside the maintenance window.',
+    ),
   }),
-  restore: object('The backup that the cluster began with.', {
-    place: required(text('Where it lies.', { maxLength: 1024 })),
-    manifest: required(text('The name of its manifest.', { maxLength: 1024 })),
-    progressPercentage: integer('How much of it the members have.', { minimum: 0, maximum: 100 }),
-    leftOut: list('What there is no place for: data of modules.', text('What.', reference), 20),
+  restore: object('The backup that the cluster was restored from.', {
+    place: required(text('The location of the backup.', { maxLength: 1024 })),
+    manifest: required(text('The name of the backup manifest.', { maxLength: 1024 })),
+    progressPercentage: integer('The progress of the restore, in percent.', {
+      minimum: 0,
+      maximum: 100,
+    }),
+    leftOut: list(
+      'Unsupported data that the restore skipped, such as the data of Redis modules.',
+      text('What.', reference),
+      20,
+    ),
   }),
   inactiveFields: present(
-    list('Fields of the spec that have no effect yet.', text('A field.', reference), 100),
+    list('Spec fields that are set but have no effect.', text('A field.', reference), 100),
   ),
-  commands: present(list('The last commands given by annotation.', command, 10)),
-  runningCommands: list('Commands that have not ended yet.', runningCommand, 2),
-  lastFailover: object('The last change of a primary.', {
-    shard: required(text('The shard.', word)),
+  commands: present(
+    list('The most recent operations that were requested by annotation.', command, 10),
+  ),
+  runningCommands: list('The requested operations that are in progress.', runningCommand, 2),
+  lastFailover: object('The most recent change of a primary.', {
+    shard: required(text('The name of the shard.', word)),
     cause: required(text('Why.', word)),
     time: required(moment('When.')),
   }),

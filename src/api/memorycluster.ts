@@ -1,7 +1,6 @@
 /**
- * MemoryCluster: every field of its spec, declared once. Where a field means what it means in the MemoryDB
- * API it has that API's name in camelCase. Its rules are in memorycluster-rules.ts, its status in
- * memorycluster-status.ts.
+ * Declares every field of the MemoryCluster spec. A field with the same meaning as in the MemoryDB API uses that API's
+ * name in camelCase. The validation rules are in memorycluster-rules.ts, and the status is in memorycluster-status.ts.
  */
 import { backupPlace } from './backups.ts';
 import {
@@ -28,46 +27,49 @@ import {
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
-/** Command levels, oldest first. */
+/** The supported engine versions, oldest first. */
 export const ENGINE_VERSIONS = ['6.2', '7.0', '7.1', '7.2', '7.3'] as const;
 
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;
 
 const memoryDbFields = {
-  description: defaulted(text('Free text about the cluster.', { maxLength: 255 }), ''),
+  description: defaulted(text('A free-form description of the cluster.', { maxLength: 255 }), ''),
   numShards: defaulted(
-    integer('Number of shards, among which the 16384 slots are divided.', {
+    integer('The number of shards. The 16384 hash slots are divided among them.', {
       minimum: 1,
       maximum: 500,
     }),
     1,
   ),
   numReplicasPerShard: defaulted(
-    integer('Number of replicas of each shard besides its primary.', { minimum: 0, maximum: 5 }),
+    integer('The number of replicas in each shard, not counting the primary.', {
+      minimum: 0,
+      maximum: 5,
+    }),
     1,
   ),
   nodeType: defaulted(
     text(
-      'Size of the data members: a row of the table nodeTypes in the values of the chart. Ignored where ' +
-        'resources are given.',
+      'The size of the data members, as a name from the chart value nodeTypes. Ignored if ' +
+        'resources is set.',
       { maxLength: 63, pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$' },
     ),
     '',
   ),
-  engine: defaulted(choice('The engine that INFO names.', ['redis', 'valkey']), 'redis'),
+  engine: defaulted(choice('The engine name that INFO reports.', ['redis', 'valkey']), 'redis'),
   engineVersion: defaulted(
     choice(
-      'The command level: which commands and behaviours clients see. Not an image. It can be raised, not ' +
-        'lowered.',
+      'The Redis version whose commands and behavior clients see. It does not select an image. It can be raised but ' +
+        'not lowered.',
       ENGINE_VERSIONS,
     ),
     '7.2',
   ),
-  parameterGroupName: objectName('Name of a parameter group. Accepted, without effect for now.'),
+  parameterGroupName: objectName('The name of a parameter group. Accepted, but has no effect yet.'),
   parameters: present(
     map(
-      'Engine parameters by name, such as slowlog-max-len. An invalid value is refused and the applied one stays. ' +
+      'Engine parameters by name, such as slowlog-max-len. An invalid value is rejected, and the applied value stays. ' +
         'status.inactiveFields lists unknown names.',
       text('The value of the parameter.', { maxLength: 256 }),
       100,
@@ -78,23 +80,28 @@ const memoryDbFields = {
     6379,
   ),
   tlsEnabled: defaulted(
-    flag('Do clients connect with TLS? Cannot be changed. Links between members always use TLS.'),
+    flag(
+      'Whether clients connect with TLS. Cannot be changed. Connections between members always use TLS.',
+    ),
     true,
   ),
   aclName: defaulted(
-    text('The ACL that decides who may do what; open-access lets everyone do everything.', {
-      minLength: 1,
-      maxLength: 40,
-      pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$',
-    }),
+    text(
+      'The name of the ACL that lists the users of the cluster. The built-in ACL open-access gives every client full access without a password.',
+      {
+        minLength: 1,
+        maxLength: 40,
+        pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$',
+      },
+    ),
     'open-access',
   ),
   snapshotName: objectName(
-    'The Snapshot of the same namespace that a new cluster begins with. Cannot be changed. Does nothing ' +
-      'where volumes are adopted.',
+    'The Snapshot in the same namespace to restore into a new cluster. Cannot be changed. Ignored if ' +
+      'existing volumes are adopted.',
   ),
   snapshotRetentionLimit: defaulted(
-    integer('Days that automatic snapshots are kept; 0 means that none are made.', {
+    integer('The number of days to keep automatic snapshots. 0 disables automatic snapshots.', {
       minimum: 0,
       maximum: 35,
     }),
@@ -102,8 +109,8 @@ const memoryDbFields = {
   ),
   snapshotWindow: defaulted(
     text(
-      'Daily time (UTC) in which automatic snapshots begin, at least an hour: 03:00-04:00. When unset an hour of the ' +
-        'night.',
+      'The daily window (UTC) in which automatic snapshots start, such as 03:00-04:00. At least one hour long. If ' +
+        'unset, the operator chooses an hour at night.',
       {
         maxLength: 11,
         pattern: `^(${TIME}-${TIME})?$`,
@@ -113,8 +120,8 @@ const memoryDbFields = {
   ),
   maintenanceWindow: defaulted(
     text(
-      'Weekly time (UTC) for changes that restart members, at least an hour: sun:05:00-sun:06:00. When unset ' +
-        'changes of the spec begin at once, and upgrades in an hour of some night, told in status.effective.',
+      'The weekly window (UTC) for changes that restart members, such as sun:05:00-sun:06:00. At least one hour long. ' +
+        'If unset, spec changes start immediately, and upgrades use a night-time hour shown in status.effective.',
       {
         maxLength: 19,
         pattern: `^(${DAY_TIME}-${DAY_TIME})?$`,
@@ -123,12 +130,12 @@ const memoryDbFields = {
     '',
   ),
   finalSnapshotName: objectName(
-    'A Snapshot of this name is made when the cluster is deleted, which lives until then.',
+    'The name of a Snapshot to create when the cluster is deleted. The cluster keeps running until it is complete.',
   ),
   autoMinorVersionUpgrade: defaulted(
     flag(
-      'After an upgrade of the operator: do the members get its image, in the maintenance window? Never an older ' +
-        'one, nor in place of spec.image.',
+      'Whether members are upgraded to the image of the operator during the maintenance window after an operator ' +
+        'upgrade. This never downgrades members and never overrides spec.image.',
     ),
     true,
   ),
@@ -137,42 +144,47 @@ const memoryDbFields = {
 const durabilityFields = {
   durability: defaulted(
     choice(
-      'sync: a reply to a write means that it is on disk in a majority of log copies. async: the last ' +
-        'asyncLossBoundMs of writes may be lost.',
+      'sync: a write is acknowledged after a majority of the log copies have it on disk. async: a failure can lose ' +
+        'the writes acknowledged in the last asyncLossBoundMs milliseconds.',
       ['sync', 'async'],
     ),
     'sync',
   ),
   reads: defaulted(
     choice(
-      'lease: a primary answers reads from memory while its clock says that nobody else can have been ' +
-        'elected. log: each read waits for the transaction log like a write, which is right also where clocks ' +
-        'stand while a virtual machine is paused; needs durability sync.',
+      'lease: the primary serves reads from memory while it holds its lease. log: each read waits for the ' +
+        'transaction log like a write, which is safe even if clocks stop while a virtual machine is paused. ' +
+        'log requires durability sync.',
       ['lease', 'log'],
     ),
     'lease',
   ),
   asyncLossBoundMs: defaulted(
-    integer('With async: the time whose writes may be lost; past it writes wait or are refused.', {
-      minimum: 10,
-      maximum: 10_000,
-    }),
+    integer(
+      'With durability async, the maximum period of acknowledged writes that can be lost, in milliseconds. Writes wait or are rejected to keep this bound.',
+      {
+        minimum: 10,
+        maximum: 10_000,
+      },
+    ),
     1000,
   ),
   transactionLog: present(
     object('The transaction log of each shard.', {
       copies: defaulted(
         integer(
-          'Least number of log copies of a shard: 3, 5 or 7. Log members are added where data members ' +
-            'are fewer.',
+          'The minimum number of log copies in each shard: 3, 5 or 7. If a shard has fewer data members, log members ' +
+            'are added.',
           { minimum: 3, maximum: 7 },
         ),
         3,
       ),
-      resources: resources('Requests and limits of log members; 50m and 192Mi when unset.'),
+      resources: resources(
+        'Requests and limits of log members. Defaults to 50m of CPU and 192Mi of memory.',
+      ),
       storage: present(
         object('Volumes of log members.', {
-          size: quantity('Size of the volume; that of spec.storage when unset.'),
+          size: quantity('The volume size of each log member. Defaults to spec.storage.size.'),
         }),
       ),
     }),
@@ -181,12 +193,12 @@ const durabilityFields = {
     object('Volumes of data members.', {
       size: defaulted(
         quantity(
-          'Size of the volume of each member. Can grow; volumes that cannot be expanded are replaced.',
+          'The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced.',
         ),
         '1Gi',
       ),
       storageClassName: text(
-        'The StorageClass; the default one of the Kubernetes cluster when unset.',
+        'The StorageClass of the volumes. If unset, the default StorageClass is used.',
         {
           minLength: 1,
           maxLength: 253,
@@ -194,19 +206,25 @@ const durabilityFields = {
         },
       ),
       reclaimPolicy: defaulted(
-        choice('What becomes of the claims when the cluster is deleted.', ['Retain', 'Delete']),
+        choice(
+          'Whether the PersistentVolumeClaims are retained or deleted when the cluster is deleted.',
+          ['Retain', 'Delete'],
+        ),
         'Retain',
       ),
       adoptClusterId: defaulted(
-        text('The id of a deleted cluster of this name whose claims this one takes over.', {
-          maxLength: 36,
-          pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$',
-        }),
+        text(
+          'The ID of a deleted cluster with the same name. This cluster adopts its claims and their data.',
+          {
+            maxLength: 36,
+            pattern: '^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$',
+          },
+        ),
         '',
       ),
       encryption: present(
         object('Encryption of log and snapshot files. Cannot be changed once set.', {
-          secretName: objectName('The Secret with the key.'),
+          secretName: objectName('The Secret with the encryption keys.'),
         }),
       ),
     }),
@@ -215,27 +233,27 @@ const durabilityFields = {
 
 const backupFields = {
   backups: backupPlace(
-    'Where the snapshots of the cluster lie, unless they say otherwise themselves.',
+    'The backup location for Snapshots of this cluster that do not set their own.',
   ),
   backupCopies: backupPlace(
-    'Where a copy of each automatic snapshot goes, such as a bucket in another region; none is made when unset.',
+    'A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.',
   ),
   snapshotVerifyDays: defaulted(
     integer(
-      'The newest automatic snapshot is read back whole when so many days have passed since that was done; 0: never.',
+      'The number of days between verifications. A verification reads the newest automatic snapshot in full. 0 disables verification.',
       { minimum: 0, maximum: 35 },
     ),
     0,
   ),
   restoreFrom: object(
-    'The backup that a new cluster begins with: a Snapshot, or where there is none (any more) a place and a manifest.',
+    'The backup to restore into a new cluster. Set either snapshotName, or backups and manifest if the backup has no Snapshot.',
     {
-      snapshotName: objectName('A Snapshot of the same namespace.'),
-      backups: backupPlace('Where the backup lies.'),
+      snapshotName: objectName('The name of a Snapshot in the same namespace.'),
+      backups: backupPlace('The location of the backup.'),
       manifest: defaulted(
         text(
-          'The name of its manifest below that place: that of status.manifest of the Snapshot. ' +
-            'Or an RDB file (.rdb), or a folder of such files, with a slash at its end.',
+          'The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. ' +
+            'It can also be an RDB file (.rdb), or a folder of RDB files with a trailing slash.',
           {
             maxLength: 1024,
             pattern: '^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*/?)?$',
@@ -245,8 +263,8 @@ const backupFields = {
       ),
       expiry: defaulted(
         choice(
-          'When keys expire, and fields of hashes. keep: at their time, so what is past is gone. shift: with as much ' +
-            'time left as they had when the backup was made.',
+          'How expiry times of keys and hash fields are restored. keep: use the original times, so expired data is ' +
+            'dropped. shift: use the time to live that remained when the backup was created.',
           ['keep', 'shift'],
         ),
         'keep',
@@ -257,10 +275,13 @@ const backupFields = {
 
 const podFields = {
   image: defaulted(
-    text('The image of the members; when unset the one pinned in status.effective.image.', {
-      maxLength: 1024,
-      pattern: '^[^ ]*$',
-    }),
+    text(
+      'The container image of the members. Defaults to the image pinned in status.effective.image.',
+      {
+        maxLength: 1024,
+        pattern: '^[^ ]*$',
+      },
+    ),
     '',
   ),
   imagePullSecrets: present(
@@ -271,18 +292,18 @@ const podFields = {
     ),
   ),
   resources: resources(
-    'Requests and limits of data members; when unset those of nodeType, else 100m and 512Mi.',
+    'Requests and limits of data members. Defaults to those of nodeType, or to 100m of CPU and 512Mi of memory.',
   ),
   topology: present(
-    object('Where members run.', {
+    object('The placement of members across zones.', {
       zoneSpread: choice(
-        'Are the log copies of a shard spread over zones? When unset it is decided once, at creation: ' +
-          'Required where there are three zones.',
+        'The policy for spreading the log copies of a shard across zones. If unset, the operator chooses once, at ' +
+          'creation: Required if there are at least three zones.',
         ['Required', 'Preferred', 'Disabled'],
       ),
       zones: present(
         set(
-          'The zones to use; all zones of the nodes when empty.',
+          'The zones to use. If empty, all zones that have nodes are used.',
           text('A value of topology.kubernetes.io/zone.', { minLength: 1, maxLength: 63 }),
           20,
         ),
@@ -290,35 +311,37 @@ const podFields = {
     }),
   ),
   scheduling: present(
-    object('On which nodes members may run.', {
+    object('Constraints on the nodes that run members.', {
       nodeSelector: labels('Labels that the node must have.'),
       tolerations: present(list('Taints that the pods tolerate.', toleration, 20)),
       priorityClassName: objectName('The PriorityClass of the pods.'),
     }),
   ),
   podMetadata: present(
-    object('Added to the metadata of the pods.', {
-      labels: labels('Labels; keys of holdfast.dev and app.kubernetes.io are reserved.'),
-      annotations: annotations('Annotations; keys of holdfast.dev are reserved.'),
+    object('Metadata to add to the pods.', {
+      labels: labels('Pod labels. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.'),
+      annotations: annotations(
+        'Pod annotations. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.',
+      ),
     }),
   ),
   serviceAccountName: objectName(
-    'ServiceAccount of the pods, for the identity at an object store; when unset one is made.',
+    'The ServiceAccount of the pods, used to authenticate to an object store. If unset, the operator creates one.',
   ),
 };
 
 const accessFields = {
   clusterMode: defaulted(
     flag(
-      'true: clients speak Redis Cluster. false: they see one plain Redis, with any keys in one command; for a ' +
-        'cluster of one shard. Can be turned on later, not off.',
+      'true: clients see a Redis Cluster. false: standalone mode, in which clients see a single Redis and a command ' +
+        'can use any keys; requires one shard. Cluster mode can be turned on later, but not off.',
     ),
     true,
   ),
   tls: present(
-    object('The certificate that clients see.', {
+    object('TLS settings for client connections.', {
       issuerRef: object(
-        'The cert-manager issuer that signs it. Accepted, without effect for now.',
+        'The cert-manager issuer that signs the server certificate. Accepted, but has no effect yet.',
         {
           name: required(text('The name of the issuer.', { minLength: 1, maxLength: 253 })),
           kind: defaulted(text('Issuer or ClusterIssuer.', { maxLength: 63 }), 'Issuer'),
@@ -328,10 +351,12 @@ const accessFields = {
           ),
         },
       ),
-      secretName: objectName('A Secret with tls.crt, tls.key and ca.crt to use instead.'),
+      secretName: objectName(
+        'A Secret with your own tls.crt, tls.key and ca.crt, used instead of a certificate from the operator.',
+      ),
       extraNames: present(
         set(
-          'More DNS names and IP addresses for the certificate.',
+          'Additional DNS names and IP addresses for the server certificate.',
           text('A DNS name or an IP address.', {
             minLength: 1,
             maxLength: 253,
@@ -341,52 +366,53 @@ const accessFields = {
         ),
       ),
       clientAuth: defaulted(
-        choice('Must clients show a certificate?', ['None', 'Optional', 'Required']),
+        choice('Whether clients must present a certificate.', ['None', 'Optional', 'Required']),
         'None',
       ),
     }),
   ),
   access: present(
-    object('Who may open connections (a NetworkPolicy).', {
+    object('Network access to the cluster, enforced by a NetworkPolicy.', {
       from: list(
-        'The peers that may connect; all others time out. When unset: anyone, but with open-access only the ' +
-          'same namespace.',
+        'The peers that can connect; other connections time out. If unset, any source can connect, except that an ' +
+          'open-access cluster allows only its own namespace.',
         networkPeer,
         50,
       ),
     }),
   ),
   service: present(
-    object('The Services.', {
+    object('Settings for the Services of the cluster.', {
       labels: labels('Labels that are added to the Services for clients.'),
       annotations: annotations('Annotations that are added to the Services for clients.'),
       ipFamilyPolicy: choice(
-        'IPv4, IPv6 or both, as in a Service. When unset: Kubernetes decides, which means its first family.',
+        'The ipFamilyPolicy of the Services. If unset, Kubernetes uses its primary IP family.',
         ['SingleStack', 'PreferDualStack', 'RequireDualStack'],
       ),
     }),
   ),
-  external: object(
-    'Access from outside the Kubernetes cluster. Accepted, without effect for now.',
-    {
-      type: required(choice('The kind of Service of each member.', ['NodePort', 'LoadBalancer'])),
-      hostTemplate: defaulted(text('The name that clients are told.', { maxLength: 253 }), ''),
-    },
-  ),
+  external: object('Access from outside the Kubernetes cluster. Accepted, but has no effect yet.', {
+    type: required(choice('The Service type of each member.', ['NodePort', 'LoadBalancer'])),
+    hostTemplate: defaulted(
+      text('The host name that is advertised to clients.', { maxLength: 253 }),
+      '',
+    ),
+  }),
 };
 
 const switchFields = {
-  paused: defaulted(flag('The operator only observes.'), false),
-  suspend: defaulted(flag('No pods; claims and everything else stay.'), false),
+  paused: defaulted(flag('If true, the operator updates the status but makes no changes.'), false),
+  suspend: defaulted(
+    flag('If true, all pods are stopped. The claims and all other objects are kept.'),
+    false,
+  ),
   deletionProtection: defaulted(
-    flag(
-      'Refuses the deletion of the cluster, its claims and its namespace until this is false again.',
-    ),
+    flag('If true, the cluster, its claims and its namespace cannot be deleted.'),
     false,
   ),
 };
 
-export const memoryClusterSpec = object('What the cluster shall be.', {
+export const memoryClusterSpec = object('The desired state of the cluster.', {
   ...memoryDbFields,
   ...durabilityFields,
   ...backupFields,

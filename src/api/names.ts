@@ -1,9 +1,9 @@
 /**
- * The names of everything that is made from a MemoryCluster: objects, ports, labels, annotations, host
- * names, paths. They are an interface that users and other programs rely on: never changed, only added.
+ * Defines the names that derive from a MemoryCluster: objects, ports, labels, annotations, host names and paths. Users
+ * and other programs rely on these names, so they can be added but never changed.
  */
 
-/** Name and number of each port of a member; the client port's number is `spec.port`. */
+/** The names of a member's ports. The number of the client port is `spec.port`. */
 export const PORT_NAMES = {
   client: 'tcp-redis',
   peer: 'tcp-peer',
@@ -13,9 +13,9 @@ export const PORT_NAMES = {
   admin: 'tls-admin',
 } as const;
 export const PEER_PORT = 16379;
-/** The node's default: members are not told, so that this port restarted no pod when it came. */
+/** The node's default. It is not passed as an argument, so that introducing this port did not restart any pod. */
 export const PULSE_PORT = 16380;
-/** The node's default, too. */
+/** Also the node's default. */
 export const SENTINEL_PORT = 26379;
 export const METRICS_PORT = 9121;
 export const ADMIN_PORT = 9443;
@@ -30,32 +30,32 @@ export const LABELS = {
   member: 'holdfast.dev/member',
   /** Patched onto pods; only the selector of `<cluster>-primary` uses it. */
   role: 'holdfast.dev/role',
-  /** On couriers: the Job that they are of. */
+  /** On backup job pods: the name of their Job. */
   courier: 'holdfast.dev/courier',
-  /** On couriers: the cluster whose members admit them. */
+  /** On backup job pods: the cluster whose members accept their connections. */
   courierOf: 'holdfast.dev/courier-of',
-  /** On Snapshots: `automated` or `final`, when the operator has made them. */
+  /** On Snapshots that the operator creates: `automated` or `final`. */
   source: 'holdfast.dev/source',
-  /** On the record of a shard that was given back to its volumes. */
+  /** On a shard's bootstrap record that was recreated from adopted volumes. */
   adopted: 'holdfast.dev/adopted',
-  /** On what stays of a member or a shard that was taken away: `true`; of a shard that is about to be: `soon`. */
+  /** `true` on the remaining objects of a removed member or shard; `soon` on a shard that is about to be removed. */
   retired: 'holdfast.dev/retired',
 } as const;
 
 export const ANNOTATIONS = {
-  /** On pods: the inputs that their template was made from. */
+  /** On pods: a hash of the inputs of their template. */
   specHash: 'holdfast.dev/spec-hash',
-  /** On claims: whose data they hold and where they are. */
+  /** On claims: the cluster and member that own the data, and the zone of the volume. */
   clusterId: 'holdfast.dev/cluster-id',
   memberId: 'holdfast.dev/member-id',
   zone: 'holdfast.dev/zone',
   /** On Snapshots that the operator creates: the UID of their MemoryCluster. */
   clusterUid: 'holdfast.dev/cluster-uid',
-  /** On couriers: who waits for them, as `Kind/name`. */
+  /** On backup jobs: the object that the job runs for, as `Kind/name`. */
   sentBy: 'holdfast.dev/sent-by',
 } as const;
 
-/** Annotations of a MemoryCluster that give a command: `<argument>@<token>`, run once for each token. */
+/** MemoryCluster annotations that request an operation. The value is `<argument>@<token>`; each token runs once. */
 export const COMMANDS = [
   'failover',
   'restart',
@@ -85,12 +85,12 @@ export function nodesServiceName(cluster: string): string {
   return `${cluster}-nodes`;
 }
 
-/** The Service of the primary, where there is one shard. */
+/** The Service that selects the primary of a single-shard cluster. */
 export function primaryServiceName(cluster: string): string {
   return `${cluster}-primary`;
 }
 
-/** The Service of one data member: its address stays when the pod is made again. */
+/** The Service of one data member. Its address does not change when the pod is recreated. */
 export function memberServiceName(member: string): string {
   return member;
 }
@@ -99,18 +99,18 @@ export function podName(member: string): string {
   return `${member}-0`;
 }
 
-/** @param generation from 1; a rebuilt member gets the next one */
+/** @param generation starts at 1 and increases each time that the member is rebuilt. */
 export function claimName(member: string, generation: number): string {
   return `${member}-${generation}`;
 }
 
-/** The generation in the name of a claim of `member`; undefined when it is no claim of it. */
+/** Parses the generation from a claim name. Returns undefined if the claim does not belong to `member`. */
 export function claimGeneration(member: string, claim: string): number | undefined {
   const rest = claim.startsWith(`${member}-`) ? claim.slice(member.length + 1) : '';
   return /^[1-9][0-9]{0,8}$/.test(rest) ? Number(rest) : undefined;
 }
 
-/** The certificate that clients see. */
+/** The Secret with the certificate that is presented to clients. */
 export function servingSecretName(cluster: string): string {
   return `${cluster}-tls`;
 }
@@ -123,7 +123,7 @@ export function peerTlsSecretName(cluster: string, member: string): string {
   return `${cluster}-peer-tls-${member}`;
 }
 
-/** What a program needs to connect; no password. */
+/** The Secret with the connection details for applications. It contains no password. */
 export function connectionSecretName(cluster: string): string {
   return `${cluster}-connection`;
 }
@@ -132,12 +132,12 @@ export function caConfigMapName(cluster: string): string {
   return `${cluster}-ca`;
 }
 
-/** Which shard is to have which slots. */
+/** The ConfigMap with the desired assignment of slots to shards. */
 export function slotsConfigMapName(cluster: string): string {
   return `${cluster}-slots`;
 }
 
-/** The record whose creation decides that a shard is formed. */
+/** The ConfigMap with the shard's bootstrap record. Creating it forms the shard. */
 export function identityConfigMapName(cluster: string, shard: string): string {
   return `${cluster}-${shard}-identity`;
 }
@@ -146,19 +146,19 @@ export function disruptionBudgetName(cluster: string, shard: string): string {
   return `${cluster}-${shard}`;
 }
 
-/** What a courier can be sent for. */
+/** The tasks that a backup job can run. */
 export type Errand = 'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'restore';
 
 /**
- * The name of a courier's Job, Secret and NetworkPolicy: the same for each look at the object that sends it, another
- * for an object that has taken its name. Kubernetes labels pods with it.
+ * Returns the name of a backup job's Job, Secret and NetworkPolicy. The name is stable across reconciles of the owning
+ * object, but differs for a new object with the same name. Kubernetes uses it as a pod label, which limits its length.
  */
 export function courierName(sender: string, errand: Errand, uid: string): string {
   const head = sender.slice(0, 40).replaceAll('.', '-').replace(/-+$/, '');
   return `${head}-${errand}-${uid.replaceAll('-', '').slice(0, 8)}`;
 }
 
-/** Who brings a new cluster the backup that it begins with. */
+/** Returns the name of the backup job that restores a backup into a new cluster. */
 export function restoreCourier({
   name,
   uid,
@@ -169,7 +169,7 @@ export function restoreCourier({
   return courierName(name, 'restore', uid);
 }
 
-/** Where a cluster lives; `clusterDomain` is that of Kubernetes, such as cluster.local. */
+/** Identifies a cluster in DNS. `clusterDomain` is the Kubernetes cluster domain, such as cluster.local. */
 export interface Place {
   readonly name: string;
   readonly namespace: string;
@@ -180,27 +180,27 @@ export function serviceHost(service: string, place: Omit<Place, 'name'>): string
   return `${service}.${place.namespace}.svc.${place.clusterDomain}`;
 }
 
-/** The endpoint that clients are given. */
+/** Returns the host name of the client endpoint. */
 export function clientHost(place: Place): string {
   return serviceHost(clientServiceName(place.name), place);
 }
 
-/** Where clients find a member that has a Service of its own. */
+/** Returns the host name that clients use for a member that has its own Service. */
 export function memberServiceHost(place: Place, member: string): string {
   return serviceHost(memberServiceName(member), place);
 }
 
-/** The host name of a member's pod, by which members find each other. */
+/** Returns the host name of a member's pod, which other members connect to. */
 export function memberHost(place: Place, member: string): string {
   return `${podName(member)}.${serviceHost(nodesServiceName(place.name), place)}`;
 }
 
-/** Each full handshake carries all names of the certificate, so those of more members are left out. */
+/** Above this number of data members, short names are omitted, because every full TLS handshake sends all names. */
 const MOST_SHORT_NAMES = 60;
-/** What a client sees at its end of `kubectl port-forward`. */
+/** The names that a client uses with `kubectl port-forward`. */
 const FORWARDED = ['localhost', '127.0.0.1', '::1'];
 
-/** The part of a member that decides its DNS names. */
+/** The properties of a member that determine its DNS names. */
 interface NamedMember {
   readonly name: string;
   readonly shard: string;
@@ -208,9 +208,9 @@ interface NamedMember {
 }
 
 /**
- * The names of the certificate that clients see, addresses among them: the Services and every data member, in all
- * short forms. `*.shop-nodes` is no such name: OpenSSL and Node want two dots behind a star. So what members are
- * called inside of their namespace stands there one by one.
+ * Returns the DNS names and IP addresses of the server certificate: the Services and every data member, in all short
+ * forms. `*.shop-nodes` cannot be used, because OpenSSL and Node require two dots after a wildcard. The namespace-local
+ * names of the members are therefore listed individually.
  */
 export function servingNames(place: Place, members: readonly NamedMember[]): readonly string[] {
   const { name, namespace, clusterDomain } = place;
@@ -236,12 +236,12 @@ export function servingNames(place: Place, members: readonly NamedMember[]): rea
   ];
 }
 
-/** Java refuses a certificate of more than 32 KiB, and every connection that is opened carries it. */
+/** Java rejects a certificate larger than 32 KiB, and the certificate is sent on every new connection. */
 const MAX_MEMBER_NAMES_BYTES = 24 * 1024;
 
 /**
- * The names of the data members' Services, for the certificate that clients see; none where they would make it too
- * large. Clients of such a cluster find members by the names of their pods.
+ * Returns the host names of the data members' Services for the server certificate, or none if they would make it too
+ * large. In that case, clients reach members by their pod host names.
  */
 export function memberDnsNames(place: Place, members: readonly NamedMember[]): readonly string[] {
   const names = members
@@ -251,7 +251,7 @@ export function memberDnsNames(place: Place, members: readonly NamedMember[]): r
   return bytes > MAX_MEMBER_NAMES_BYTES ? [] : names;
 }
 
-/** The DNS names of the certificate of a member on peer and admin links. */
+/** Returns the DNS names of a member's certificate for peer and admin connections. */
 export function peerDnsNames(place: Place, member: Pick<NamedMember, 'name'>): readonly string[] {
   return [podName(member.name), memberHost(place, member.name)];
 }
@@ -265,10 +265,10 @@ export const PATHS = {
   peerTls: '/tls/peer',
   encryption: '/encryption',
   temporary: '/tmp',
-  /** Of a courier: its task and certificate, the volume for backups, the CA of a store. */
+  /** Mounts of a backup job: its task and certificate, the backup volume, and the CA of the object store. */
   errand: '/errand',
   backups: '/backups',
   storeCa: '/tls/store',
-  /** Below it the same of the place that a copy is taken from. */
+  /** The parent of the same mounts for the source location of a copy. */
   source: '/source',
 } as const;

@@ -1,4 +1,4 @@
-/** What every Kubernetes object has. Plain JSON types: the pure rooms must not know a client library. */
+/** Declares the fields common to all Kubernetes objects as JSON types, so that pure modules need no client library. */
 
 export type Json =
   | string
@@ -32,7 +32,7 @@ export interface ObjectMeta {
   readonly ownerReferences?: readonly OwnerReference[];
 }
 
-/** An object of one of our kinds. `status` is absent until the operator has seen it. */
+/** A Holdfast custom resource. `status` is absent until the operator has reconciled the object. */
 export interface Resource<Kind extends string, Spec, Status> {
   readonly apiVersion: string;
   readonly kind: Kind;

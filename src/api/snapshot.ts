@@ -1,4 +1,4 @@
-/** Snapshot: a backup of a whole cluster, kept outside it. */
+/** Declares the Snapshot resource, which describes a backup of a whole cluster that is stored outside the cluster. */
 import { backupPlace, isPlace, onePlaceRule, someBackupPlace } from './backups.ts';
 import { conditions, moment, objectName, observedGeneration, USER_NAME } from './schema/blocks.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
@@ -16,7 +16,7 @@ import {
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
-export const snapshotSpec = object('What to back up.', {
+export const snapshotSpec = object('The desired state of the Snapshot.', {
   clusterName: defaulted(
     text('The MemoryCluster to back up. Cannot be changed.', {
       maxLength: USER_NAME.maxLength,
@@ -25,22 +25,25 @@ export const snapshotSpec = object('What to back up.', {
     '',
   ),
   copyOf: objectName(
-    'In place of clusterName: the Snapshot whose backup is copied to the place that backups names. Cannot be changed.',
+    'The Snapshot whose backup is copied to the location in backups. Set it instead of clusterName. Cannot be changed.',
   ),
-  backups: backupPlace('Where the backup will lie; where the cluster says when unset.'),
+  backups: backupPlace(
+    'The location to store the backup in. Defaults to spec.backups of the cluster.',
+  ),
   deletionPolicy: defaulted(
-    choice('What becomes of the backup when this object is deleted.', ['Retain', 'Delete']),
+    choice('Whether the backup is retained or deleted when this Snapshot is deleted.', [
+      'Retain',
+      'Delete',
+    ]),
     'Retain',
   ),
   verify: defaulted(
-    flag(
-      'Is the backup read back whole and checked when it is complete? It can be set later, too.',
-    ),
+    flag('If true, the completed backup is read back in full and checked. Can also be set later.'),
     false,
   ),
   rdb: defaulted(
     flag(
-      'Is the backup written as one RDB file, too, which Redis from 7.0 on and Valkey load? It can be set later, too.',
+      'If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. Can also be set later.',
     ),
     false,
   ),
@@ -50,46 +53,59 @@ export type SnapshotSpec = ValueOf<typeof snapshotSpec>;
 
 const word = { maxLength: 63 };
 
-const shard = object('The part of one shard.', {
-  name: required(text('The name, such as 0001.', word)),
-  index: required(integer('The entry of its log up to which the part goes.', { minimum: 0 })),
-  sizeBytes: required(integer('Its size.', { minimum: 0 })),
+const shard = object('The backup part of one shard.', {
+  name: required(text('The name of the shard, such as 0001.', word)),
+  index: required(
+    integer('The index of the last log entry that the part includes.', { minimum: 0 }),
+  ),
+  sizeBytes: required(integer('The size of the part in bytes.', { minimum: 0 })),
 });
 
-export const snapshotStatus = object('What has become of the snapshot.', {
+export const snapshotStatus = object('The observed state of the Snapshot.', {
   observedGeneration,
-  phase: choice('For display; the conditions decide.', [
+  phase: choice('A summary for display. Use the conditions in automation.', [
     'pending',
     'creating',
     'available',
     'deleting',
     'failed',
   ]),
-  source: choice('Who asked for it.', ['manual', 'automated', 'final']),
-  clusterName: text('The cluster that it is a backup of.', { maxLength: USER_NAME.maxLength }),
+  source: choice('How the Snapshot was created: manually, on a schedule, or at cluster deletion.', [
+    'manual',
+    'automated',
+    'final',
+  ]),
+  clusterName: text('The cluster that was backed up.', { maxLength: USER_NAME.maxLength }),
   backups: someBackupPlace,
-  place: text('The same for people.', { maxLength: 1024 }),
-  manifest: text('The object that names all others; with it the backup can be restored anywhere.', {
-    maxLength: 1024,
-  }),
-  rdb: text('The backup as an RDB file, below the same place.', { maxLength: 1024 }),
-  sizeBytes: integer('Size of all parts.', { minimum: 0 }),
-  size: text('The same for people.', word),
-  keys: integer('Keys in all parts.', { minimum: 0 }),
-  shards: present(listByKey('The parts.', shard, { mapKey: 'name', maxItems: 500 })),
+  place: text('The location of the backup in human-readable form.', { maxLength: 1024 }),
+  manifest: text(
+    'The path of the manifest, which lists all files of the backup. Use it in restoreFrom.manifest to restore anywhere.',
+    {
+      maxLength: 1024,
+    },
+  ),
+  rdb: text('The path of the exported RDB file within the backup location.', { maxLength: 1024 }),
+  sizeBytes: integer('The total size of all parts in bytes.', { minimum: 0 }),
+  size: text('The total size in human-readable form.', word),
+  keys: integer('The total number of keys in all parts.', { minimum: 0 }),
+  shards: present(
+    listByKey('The backup parts, one for each shard.', shard, { mapKey: 'name', maxItems: 500 }),
+  ),
   cutSpreadMs: integer(
-    'How far the moments lie apart at which the shards were cut, by their clocks.',
+    'The time between the earliest and the latest shard checkpoint, in milliseconds, by the clocks of the shards.',
     { minimum: 0 },
   ),
-  progressPercentage: integer('How much of the work under way is done.', {
+  progressPercentage: integer('The progress of the current task, in percent.', {
     minimum: 0,
     maximum: 100,
   }),
   startedAt: moment(
-    'When the work began. Of a copy that is complete: on the backup that it copies.',
+    'The time when the backup started. A completed copy shows the time of the original backup.',
   ),
-  completedAt: moment('When it was complete. Of a copy: the backup that it copies.'),
-  verifiedAt: moment('When it was last read back and found whole.'),
+  completedAt: moment(
+    'The time when the backup completed. A copy shows the time of the original backup.',
+  ),
+  verifiedAt: moment('The time of the last successful verification.'),
   conditions,
 });
 
@@ -118,7 +134,7 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     name: 'OneOrigin',
     field: 'clusterName',
     cel: `(${orEmpty('self', ['clusterName'])} == '') != (${orEmpty('self', ['copyOf'])} == '')`,
-    message: 'either clusterName or copyOf must be given',
+    message: 'exactly one of clusterName and copyOf must be set',
     check: (self) => (self.clusterName === '') !== (self.copyOf === ''),
   }),
   rule({
@@ -126,7 +142,7 @@ export const snapshotRules: readonly Rule<SnapshotSpec>[] = [
     name: 'CopyPlace',
     field: 'backups',
     cel: `${orEmpty('self', ['copyOf'])} == '' || (has(self.backups) && (has(self.backups.volumeClaim) || has(self.backups.s3)))`,
-    message: 'a copy says in backups where it goes: volumeClaim or s3',
+    message: 'a copy requires a destination: set backups.volumeClaim or backups.s3',
     check: (self) => self.copyOf === '' || isPlace(self.backups),
   }),
 ];

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { andMore } from './truncated-list.ts';
 
-test('a short list is whole', () => {
+test('a short list is not truncated', () => {
   expect(andMore([])).toBe('');
   expect(andMore(['one'])).toBe('one');
   expect(andMore(['one', 'two'], '; ')).toBe('one; two');
 });
 
-test('a long list is cut, with how much more there is', () => {
+test('a long list is truncated and ends with the number of omitted items', () => {
   const names = Array.from({ length: 500 }, (_, at) => `shop-${String(at + 1).padStart(4, '0')}`);
   const text = andMore(names);
   const [, last, more] = /shop-([0-9]+) and ([0-9]+) more$/.exec(text) ?? [];
@@ -15,6 +15,6 @@ test('a long list is cut, with how much more there is', () => {
   expect(text.length).toBeLessThan(650);
 });
 
-test('the first item is there, however long it is', () => {
+test('the first item is always included, however long it is', () => {
   expect(andMore(['x'.repeat(5000), 'y'])).toBe(`${'x'.repeat(5000)} and 1 more`);
 });

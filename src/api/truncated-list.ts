@@ -1,9 +1,9 @@
-/** Lists in sentences for people: whole while they are short, else their beginning and how much more there is. */
+/** Formats a list for a message. A long list is truncated and ends with the number of omitted items. */
 
-/** Leaves room for a sentence around the list in a condition's message. */
+/** Leaves space for the rest of a condition's message. */
 const MOST_CHARACTERS = 600;
 
-/** `a, b, c`, or `a, b and 498 more`. At least one item is named, however long it is. */
+/** Returns `a, b, c` or `a, b and 498 more`. The first item is always included, however long it is. */
 export function andMore(items: readonly string[], separator = ', '): string {
   let text = '';
   for (const [at, item] of items.entries()) {

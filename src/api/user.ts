@@ -1,7 +1,6 @@
 /**
- * User: a Redis user. The name of the object is the name of the user. Passwords come only from Secrets.
- * Whether an access string means something to the engine is judged by the controller; here only that
- * it carries no secret.
+ * Declares the User resource. The object's name is the Redis user name, and passwords come only from Secrets. This file
+ * checks only that the access string contains no password; the controller validates its ACL rules.
  */
 import { conditions, observedGeneration, secretKey, USER_NAME } from './schema/blocks.ts';
 import { nameRule, rule } from './schema/rules.ts';
@@ -11,44 +10,50 @@ import type { ValueOf } from './schema/schema.ts';
 
 export const ACCESS_STRING_LENGTH = 4096;
 
-export const userSpec = object('Who the user is and what it may do.', {
+export const userSpec = object('The desired state of the user.', {
   accessString: required(
-    text('What the user may do, in the language of ACL SETUSER: on ~* +@all.', {
+    text('The permissions of the user in ACL SETUSER syntax, such as on ~* +@all.', {
       maxLength: ACCESS_STRING_LENGTH,
       pattern: '^[^\\x00-\\x1f\\x7f]*$',
     }),
   ),
   authenticationMode: required(
-    object('How the user proves who it is.', {
+    object('How the user authenticates.', {
       type: required(
-        choice('password: by one of the passwords. no-password: by its name alone.', [
-          'password',
-          'no-password',
-        ]),
+        choice(
+          'password: with one of the listed passwords. no-password: with the user name alone.',
+          ['password', 'no-password'],
+        ),
       ),
-      passwords: present(list('One password, or two while one replaces the other.', secretKey, 2)),
+      passwords: present(
+        list(
+          'Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long.',
+          secretKey,
+          2,
+        ),
+      ),
     }),
   ),
 });
 
 export type UserSpec = ValueOf<typeof userSpec>;
 
-export const userStatus = object('What has become of the user.', {
+export const userStatus = object('The observed state of the user.', {
   observedGeneration,
-  phase: choice('For display; the conditions decide.', [
+  phase: choice('A summary for display. Use the conditions in automation.', [
     'active',
     'modifying',
     'deleting',
     'failed',
   ]),
-  accessString: text('The access string in its normal form.', {
+  accessString: text('The normalized access string.', {
     maxLength: ACCESS_STRING_LENGTH * 2,
   }),
-  passwordCount: integer('Passwords in force.', { minimum: 0, maximum: 2 }),
-  minimumEngineVersion: text('The oldest engine version that understands the access string.', {
+  passwordCount: integer('The number of applied passwords.', { minimum: 0, maximum: 2 }),
+  minimumEngineVersion: text('The oldest engine version that supports the access string.', {
     maxLength: 16,
   }),
-  aclNames: present(set('The ACLs that name the user.', text('An ACL.', USER_NAME), 500)),
+  aclNames: present(set('The ACLs that include the user.', text('An ACL.', USER_NAME), 500)),
   conditions,
 });
 
@@ -67,8 +72,8 @@ export const userRules: readonly Rule<UserSpec>[] = [
     isSecret: true,
     cel: `!self.accessString.matches('(?i)${SECRET_TOKEN}')`,
     message:
-      'accessString must hold no password: no word that begins with > < # or !, no nopass, resetpass or ' +
-      'reset; use authenticationMode',
+      'accessString must not set passwords: remove nopass, resetpass, reset and rules that start with > < # or !, ' +
+      'and use authenticationMode',
     check: (self) => !SECRET_TOKEN_MATCHER.test(self.accessString),
   }),
   rule({
@@ -78,7 +83,8 @@ export const userRules: readonly Rule<UserSpec>[] = [
     cel:
       "(self.authenticationMode.type == 'password') == " +
       '(self.authenticationMode.?passwords.orValue([]).size() > 0)',
-    message: 'authenticationMode.passwords must be given exactly when its type is password',
+    message:
+      'authenticationMode.passwords is required for type password and not allowed for type no-password',
     check: (self) =>
       (self.authenticationMode.type === 'password') ===
       self.authenticationMode.passwords.length > 0,

@@ -1,4 +1,4 @@
-/** The conditions of a User and of an ACL, in the same form as the table in conditions.ts. */
+/** Lists the conditions and reasons of User and ACL resources, in the same form as conditions.ts. */
 import { type ConditionInfo, INVALID } from './conditions.ts';
 
 export const USER_CONDITIONS = {
@@ -8,8 +8,8 @@ export const USER_CONDITIONS = {
       Accepted: 'The user is valid.',
       Invalid: INVALID,
       AccessStringInvalid: [
-        'The access string means nothing to the engine.',
-        'Correct the rule that the message names.',
+        'The access string has an invalid rule.',
+        'Correct the rule named in the message.',
       ],
     },
   },
@@ -17,22 +17,22 @@ export const USER_CONDITIONS = {
     meaning: 'The user can be used by an ACL.',
     reasons: {
       Active: 'The user can be used by an ACL.',
-      NotAccepted: ['The user is not accepted.', 'Correct what the condition `Accepted` names.'],
+      NotAccepted: ['The user is not valid.', 'Fix the error in the `Accepted` condition.'],
       SecretNotFound: [
-        'A Secret with a password does not exist.',
-        'Create it. What was last applied of the user stays until then.',
+        'A password Secret does not exist.',
+        'Create the Secret. Until then, the last applied version of the user stays in effect.',
       ],
       SecretKeyMissing: [
-        'A Secret lacks the key of the password.',
+        'A password Secret does not contain the specified key.',
         'Add the key, or correct its name in `authenticationMode.passwords`.',
       ],
       PasswordLength: [
-        'A password has fewer than 16 or more than 128 characters.',
-        'Choose another password.',
+        'A password is shorter than 16 bytes or longer than 128 bytes.',
+        'Use a password of 16 to 128 bytes. A non-ASCII character and a trailing newline count by their bytes.',
       ],
       Refused: [
-        'A member of a cluster leaves the user out because it does not know one of its rules.',
-        'Take the rule out of the access string, or have the members follow to a newer image.',
+        'A cluster member ignores the user because it does not support one of its rules.',
+        'Remove the rule from the access string, or upgrade the members to a newer image.',
       ],
     },
   },
@@ -44,20 +44,20 @@ export const ACL_CONDITIONS = {
     reasons: { Accepted: 'The ACL is valid.', Invalid: INVALID },
   },
   Ready: {
-    meaning: 'Every user that it names is ready.',
+    meaning: 'Every user in the ACL is ready.',
     reasons: {
-      Active: 'Every user that it names is ready.',
+      Active: 'Every user in the ACL is ready.',
       ActiveDefaultOff:
-        'Every user that it names is ready; `default` is off, because there is no User of that name.',
+        'Every user in the ACL is ready. The `default` user is disabled because no User has that name.',
       UserNotFound: [
-        'A user that it names does not exist; the others are in force.',
-        'Create the User, or take its name out.',
+        'A user in the ACL does not exist. The other users are applied.',
+        'Create the User, or remove its name from the ACL.',
       ],
       UserNotReady: [
-        'A user that it names is not ready; what was last applied of it stays.',
-        'See the conditions of that User.',
+        'A user in the ACL is not ready. Its last applied version stays in effect.',
+        'Check the conditions of that User.',
       ],
-      NotAccepted: ['The ACL is not accepted.', 'Correct what the condition `Accepted` names.'],
+      NotAccepted: ['The ACL is not valid.', 'Fix the error in the `Accepted` condition.'],
     },
   },
 } as const satisfies Readonly<Record<string, ConditionInfo>>;

@@ -12,7 +12,7 @@ const ready = {
   message: 'all slots are served',
 } as const;
 
-test('the time of a condition moves only with its status', () => {
+test('lastTransitionTime changes only when the status changes', () => {
   const first = mergeConditions<typeof CLUSTER_CONDITIONS>([], [ready], 1, '2026-01-01T00:00:00Z');
   const reason = 'ShardUnavailable';
   const same = mergeConditions<typeof CLUSTER_CONDITIONS>(
@@ -35,7 +35,7 @@ test('the time of a condition moves only with its status', () => {
   expect(changed[0]).toMatchObject({ reason, lastTransitionTime: '2026-01-03T00:00:00Z' });
 });
 
-test('a message has at most 1000 characters, and half a character is none', () => {
+test('a message is truncated to 1000 characters without splitting a surrogate pair', () => {
   const message = `${'x'.repeat(998)}🙂🙂`;
   const [condition] = mergeConditions<typeof CLUSTER_CONDITIONS>(
     [],
@@ -47,7 +47,7 @@ test('a message has at most 1000 characters, and half a character is none', () =
   expect(condition.message.isWellFormed()).toBe(true);
 });
 
-test('types and reasons are CamelCase words, and some code sets each of them', () => {
+test('every type and reason is CamelCase and is set somewhere in the code', () => {
   const root = join(import.meta.dirname, '../..');
   const sources = readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((file) => /^(?:api|kube|local|operator)\b.*\.ts$/.test(file))

@@ -1,152 +1,158 @@
 /**
- * Every condition that status may show and every reason for it: words that programs match, so they are
- * only added to, never renamed. docs/CONDITIONS.md is made of these tables by `npm run generate`.
+ * Lists every condition of a MemoryCluster with its reasons. Programs match types and reasons, so they can be added but
+ * never renamed. `npm run generate` creates docs/CONDITIONS.md from these tables.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 
-/** What it tells a person; with what there is to do about it, where there is anything. Markdown. */
+/** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
 export type ReasonInfo = string | readonly [meaning: string, remedy: string];
 
 export interface ConditionInfo {
-  /** What `True` means. */
+  /** The meaning of the status `True`. */
   readonly meaning: string;
   readonly reasons: Readonly<Record<string, ReasonInfo>>;
 }
 
-/** Of an object of any kind. */
+/** The `Invalid` reason, which all kinds share. */
 export const INVALID = [
-  'The API server took the object, but it breaks a rule of this version.',
-  'Correct what the message names. If it is right, the CRDs are of another version: upgrade the chart.',
+  'The API server accepted the object, but it violates a validation rule of this operator version.',
+  'Fix the error in the message. If the object is correct, the CRDs are from another version: upgrade the chart.',
 ] as const;
 const BEING_FORMED = [
-  'The cluster is being formed.',
-  'Wait. If it lasts, `Stalled` and `MembersReachable` say why.',
+  'The cluster is being created.',
+  'Wait. If this persists, check the `Stalled` and `MembersReachable` conditions.',
 ] as const;
 const SUSPENDED = [
-  'The cluster is suspended: no member runs.',
-  'Set `suspend` to false to have it back with its data.',
+  'The cluster is suspended, so no member is running.',
+  'Set `suspend` to false to resume the cluster with its data.',
 ] as const;
 const MAJORITY_LOST = [
-  'A shard has lost its majority: it serves nobody, and no member is replaced.',
-  'Bring back the nodes or volumes of the members that are missing; it goes on by itself. If they are lost for good: ' +
-    '[OPERATING.md](OPERATING.md#a-shard-that-lost-its-majority) says how it goes on with who is left.',
+  'A shard has lost its majority. It serves no clients, and the operator replaces none of its members.',
+  'Restore the nodes or volumes of the missing members; the shard then resumes automatically. If they are permanently ' +
+    'lost, see [OPERATING.md](OPERATING.md#a-shard-that-lost-its-majority) to continue with a surviving member.',
 ] as const;
 const DATA_LOST = [
-  'Every disk of a shard is empty: what it held is lost. Nothing is formed in its place.',
-  'Bring its volumes back if there are any. To begin the shard empty, set `suspend` to true, delete the ConfigMap ' +
+  'Every disk of a shard is empty, so its data is lost. The operator does not create the shard again.',
+  'Restore its volumes if they still exist. To restart the shard empty, set `suspend` to true, delete the ConfigMap ' +
     '`<cluster>-<shard>-identity`, and set `suspend` to false.',
 ] as const;
 const FOREIGN_VOLUME = [
-  'Volumes hold the data of a cluster that was deleted, or of another one.',
-  'Set `storage.adoptClusterId` to the id in the message to go on with that data, or delete the claims to begin empty.',
+  'The volumes contain the data of a deleted or different cluster.',
+  'Set `storage.adoptClusterId` to the ID in the message to use that data, or delete the claims to start empty.',
 ] as const;
 const NOT_ACCEPTED = [
-  'A new cluster waits for a spec that is accepted whole.',
-  'Correct what the condition `Accepted` names.',
+  'A new cluster is not created until its whole spec is accepted.',
+  'Fix the error in the `Accepted` condition.',
 ] as const;
-const ENCRYPTION_KEY_LINES = 'lines of a key id and 64 hexadecimal digits';
+const ENCRYPTION_KEY_LINES = 'one line for each key, with a key ID and 64 hexadecimal digits';
 
 export const CLUSTER_CONDITIONS = {
   Accepted: {
     meaning:
-      'The spec is valid and is what the operator works towards. Of a cluster that is there a refused field stays as ' +
-      'it was, and everything else is carried out; a new one waits.',
+      'The spec is valid, and the operator applies it. In an existing cluster, a rejected field keeps its previous value ' +
+      'and all other fields are applied. A new cluster waits until all fields are accepted.',
     reasons: {
-      Accepted: 'The spec is in force.',
-      Invalid: [`${INVALID[0]} Nothing is done for the cluster; its members go on.`, INVALID[1]],
+      Accepted: 'The spec is accepted.',
+      Invalid: [
+        `${INVALID[0]} The operator does not reconcile the cluster; its members keep running.`,
+        INVALID[1],
+      ],
       NodeTypeUnknown: [
-        '`nodeType` is not in the table of the operator.',
-        'Use one that the message names, add it to `nodeTypes` in the values of the chart, or set `resources`.',
+        '`nodeType` is not one of the configured node types.',
+        'Use a node type from the message, add yours to the chart value `nodeTypes`, or set `resources`.',
       ],
       MemoryTooSmall: [
-        'The memory limit leaves nothing for data.',
-        'Raise `limits.memory` to what the message names, or more.',
+        'The memory limit leaves no memory for data.',
+        'Raise `limits.memory` to at least the value in the message.',
       ],
       DowngradeRefused: [
         '`engineVersion` was lowered.',
         'Set it back to the version in the message, or higher.',
       ],
       ShrinkRefused: [
-        '`storage.size` is less than what the claims ask for.',
-        'Set it to the size in the message, or more.',
+        '`storage.size` is smaller than the size that the existing claims request.',
+        'Set it to at least the size in the message.',
       ],
       AdoptionRefused: [
-        '`storage.adoptClusterId` does not fit the claims that are there.',
-        'Correct the id or the shape, as the message says, or take the field out.',
+        '`storage.adoptClusterId` does not match the existing claims.',
+        'Correct the ID or the number of shards and members as described in the message, or remove the field.',
       ],
       StorageClassChangeRefused: [
         '`storage.storageClassName` was changed.',
         'Set it back to the class in the message.',
       ],
       ChangeNotSupported: [
-        'This field cannot be changed yet.',
+        'Changing this field is not supported yet.',
         'Set it back to the value in the message.',
       ],
       SecretNotFound: [
-        'The Secret of `storage.encryption` does not exist.',
-        `Create it, with a key \`key\` that holds ${ENCRYPTION_KEY_LINES}.`,
+        'The Secret named in `storage.encryption` does not exist.',
+        `Create the Secret. Its entry \`key\` must contain ${ENCRYPTION_KEY_LINES}.`,
       ],
       SecretInvalid: [
-        'The Secret of `storage.encryption` has no valid key.',
-        `Put ${ENCRYPTION_KEY_LINES} under its key \`key\`.`,
+        'The Secret named in `storage.encryption` has no valid key.',
+        `Correct the Secret. Its entry \`key\` must contain ${ENCRYPTION_KEY_LINES}.`,
       ],
       SnapshotNotReady: [
-        'The Snapshot of `snapshotName` does not exist or is not complete; a new cluster waits for it.',
-        'See to the Snapshot. For a backup without one there is `restoreFrom`, in a cluster that is made anew.',
+        'The Snapshot named in `snapshotName` does not exist or is not complete. A new cluster waits for it.',
+        'Create or fix the Snapshot. To restore a backup that has no Snapshot, create the cluster again with `restoreFrom`.',
       ],
       ShardsWait: [
-        '`numShards` was changed, and something else comes first.',
-        'Wait for what the message names. If it is the version of a member, let the cluster follow to the newest image.',
+        '`numShards` was changed, but resharding cannot start yet.',
+        'Wait for the operation in the message. If a member is too old, upgrade the cluster to the newest image.',
       ],
       DataTooLarge: [
-        '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit into what would be left.',
-        'The message has the numbers. Ask for more, or delete data.',
+        '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit in the remaining memory.',
+        'Request more memory or shards, or delete data. The message has the sizes.',
       ],
       ParameterInvalid: [
         'A value in `parameters` is invalid, or an unknown name replaced an applied parameter. The applied value stays.',
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
       NameInvalid: [
-        '`tls.extraNames` has an address that is none; the certificate is made without it.',
-        'Correct or remove it.',
+        '`tls.extraNames` contains an invalid IP address. The certificate is issued without it.',
+        'Correct or remove the address.',
       ],
-      WindowTooShort: ['A window is shorter than an hour.', 'Make it an hour or longer.'],
+      WindowTooShort: [
+        'A maintenance or snapshot window is shorter than one hour.',
+        'Make the window at least one hour long.',
+      ],
     },
   },
   Ready: {
-    meaning: 'All 16384 slots are served, and somebody may connect.',
+    meaning: 'All 16384 slots are served, and at least one user can connect.',
     reasons: {
       AllSlotsServed: 'Each shard has a primary that serves its slots.',
       Creating: BEING_FORMED,
       Restoring: [
-        'The cluster begins with a backup, which its members are being given.',
-        'Wait. `status.restore` says how far it is, and `Stalled` what is in the way.',
+        'The cluster is being restored from a backup.',
+        'Wait. `status.restore` shows the progress, and the `Stalled` condition reports any blocker.',
       ],
       ShardUnavailable: [
-        'A shard has no primary that serves.',
-        'Wait: a replica takes over within seconds. If it lasts, `QuorumHealthy` and `Stalled` say why.',
+        'A shard has no serving primary.',
+        'Wait: failover takes seconds. If this persists, check the `QuorumHealthy` and `Stalled` conditions.',
       ],
       NobodyAdmitted: [
-        'The ACL does not exist or admits no user.',
-        '`kubectl holdfast users` says what is missing: the ACL of `aclName`, a User in it whose access string says `on`, ' +
-          'or the Secret with its password.',
+        'The ACL does not exist or has no enabled user.',
+        'Run `kubectl holdfast users` to find the missing item: the ACL named in `aclName`, a User in it whose access ' +
+          'string contains `on`, or the password Secret of that User.',
       ],
       NotAccepted: NOT_ACCEPTED,
       Suspended: SUSPENDED,
       MembersUnknown: [
-        'No member answers the operator. Clients may be served all the same.',
-        'See that the pods run, and that the operator reaches their port 9443 (network policies).',
+        'The operator cannot reach any member. The cluster may still be serving clients.',
+        'Check that the pods are running and that network policies allow the operator to reach their port 9443.',
       ],
     },
   },
   QuorumHealthy: {
-    meaning: 'In each shard a majority of voters is in touch.',
+    meaning: 'A majority of the voters of each shard is reachable.',
     reasons: {
-      AllVotersHealthy: 'Every voter is in touch.',
+      AllVotersHealthy: 'Every voter is reachable.',
       VoterMissing: [
-        'A voter is missing, but no majority is lost.',
-        'Wait: it is started again. If it lasts, look at the pod that the message names: the next one that is lost may ' +
-          'cost the majority.',
+        'A voter is unreachable, but every shard still has a majority.',
+        'Wait for the member to restart. If this persists, check the pod named in the message: the shard may lose its ' +
+          'majority if another voter fails.',
       ],
       MajorityLost: MAJORITY_LOST,
       DataLost: DATA_LOST,
@@ -159,18 +165,18 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       AllAssigned: 'Every slot belongs to a shard.',
       Bootstrapping: [
-        'Shards are being formed, each when all of its members answer.',
-        'Wait. If it lasts, `Stalled` and `MembersReachable` say why.',
+        'Shards are being created. A shard is formed when all of its members respond.',
+        'Wait. If this persists, check the `Stalled` and `MembersReachable` conditions.',
       ],
       Unassigned: [
-        'Slots belong to no shard: the disks of the one that had them were lost, or left behind.',
-        'Raise `numShards` by one: the new shard begins with them, empty. Its volumes, if there are any, cannot come back.',
+        'Some slots belong to no shard, because the disks of their shard were lost or were not adopted.',
+        'Raise `numShards` by one. The new shard takes these slots and starts empty. The old volumes cannot be used afterwards.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       IdentityConflict: [
-        'The volume of a member, or the record of a shard, is of another cluster.',
-        'Give the member that the message names its own volume, or delete its claim and its pod: it comes back as a ' +
-          'new member.',
+        'The volume of a member or the bootstrap record of a shard belongs to another cluster.',
+        'Attach the correct volume to the member named in the message, or delete its claim and its pod to replace it ' +
+          'with a new member.',
       ],
     },
   },
@@ -179,176 +185,179 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       Spread: 'No zone holds a majority of any shard.',
       Concentrated: [
-        'A zone holds a majority of a shard.',
-        'See that the other zones have room. Members stay where their volumes are: delete claim and pod of one that is ' +
-          'too many, and it is made again elsewhere.',
+        'One zone holds a majority of a shard.',
+        'Check that the other zones have capacity. A member stays in the zone of its volume: delete the claim and pod ' +
+          'of one member in the crowded zone to recreate it in another zone.',
       ],
       TooFewZones: [
         'The members are in fewer than three zones.',
-        'Add nodes in other zones, if there are to be three. Members stay where their volumes are.',
+        'Add nodes in other zones to use three zones. Existing members stay in the zones of their volumes.',
       ],
       ZonesUnknown: [
-        'Members are not placed yet, or nodes have no zone.',
-        'Wait until the pods run. Nodes tell their zone by the label `topology.kubernetes.io/zone`.',
+        'The members are not scheduled yet, or their nodes have no zone label.',
+        'Wait until the pods are running. The zone of a node is its label `topology.kubernetes.io/zone`.',
       ],
       Disabled: '`topology.zoneSpread` is `Disabled`, and a zone holds a majority of a shard.',
     },
   },
   StorageFits: {
-    meaning: 'The volumes hold two images of the memory and the log.',
+    meaning: 'The volumes are large enough for two snapshots of the memory and the log.',
     reasons: {
       Fits: 'The volumes are large enough.',
       DiskFull: [
-        'A member has no room for more of the log. When the primary or a majority has none, writes are refused; reads ' +
-          'and deletes go on.',
-        'Raise `storage.size` (and `transactionLog.storage.size`, where it is set), or delete keys. Restart no member ' +
-          'before it has room.',
+        'A member has no free space for its log. If the primary or a majority has none, writes are rejected; reads ' +
+          'and deletes still work.',
+        'Raise `storage.size` (and `transactionLog.storage.size`, if set), or delete keys. Do not restart a member ' +
+          'until it has free space.',
       ],
       TooSmall: [
-        'The volumes are too small for the memory; `maxmemory` has been lowered to what they hold.',
-        'Raise `storage.size` (and `transactionLog.storage.size`, where it is set) to what the message names. If that was ' +
-          'done, the volumes have not grown yet; where `Stalled` says that they cannot, give members new ones.',
+        'The volumes are too small for the memory limit, so `maxmemory` was lowered to fit them.',
+        'Raise `storage.size` (and `transactionLog.storage.size`, if set) to the size in the message. If you already did, ' +
+          'the volumes have not grown yet. If `Stalled` reports that they cannot grow, give the members new volumes.',
       ],
     },
   },
   ACLSynced: {
-    meaning: 'Every member has the users of the ACL.',
+    meaning: 'The users of the ACL are applied on every member.',
     reasons: {
-      Synced: 'Every member has the users of the ACL.',
+      Synced: 'The users of the ACL are applied on every member.',
       Applying: [
-        'Not every member has the latest users yet.',
-        'Wait. A shard without a primary gets them when it has one.',
+        'The latest users are not yet applied on every member.',
+        'Wait. A shard without a primary applies them after it elects one.',
       ],
       ACLNotFound: [
-        'The ACL does not exist; the last applied users stay.',
-        'Create it, or name another in `aclName`.',
+        'The ACL does not exist. The last applied users stay in effect.',
+        'Create the ACL, or set `aclName` to an existing one.',
       ],
       ACLNotReady: [
-        'The ACL names users that are not usable; what was last applied of them stays.',
-        '`kubectl holdfast users` says what is wrong with each, as do the conditions of the Users in the message.',
+        'Some users in the ACL are not ready. Their last applied versions stay in effect.',
+        'Run `kubectl holdfast users`, or check the conditions of the Users named in the message.',
       ],
       UserRefused: [
-        'A member leaves a user out because it does not know one of its rules.',
-        'Take the rule out of the access string, or have the members follow to a newer image.',
+        'A member ignores a user because it does not support one of its rules.',
+        'Remove the rule from the access string, or upgrade the members to a newer image.',
       ],
     },
   },
   TLSReady: {
-    meaning: 'Every certificate is there and valid.',
+    meaning: 'All certificates exist and are valid.',
     reasons: {
-      Issued: 'Every certificate is there and valid.',
-      Issuing: ['Certificates are being made.', 'Wait: it takes seconds.'],
-      SecretNotFound: ['The Secret of `tls.secretName` does not exist.', 'Create it.'],
+      Issued: 'All certificates exist and are valid.',
+      Issuing: ['Certificates are being issued.', 'Wait a few seconds.'],
+      SecretNotFound: [
+        'The Secret named in `tls.secretName` does not exist.',
+        'Create the Secret.',
+      ],
       SecretInvalid: [
-        'The Secret of `tls.secretName` has no valid certificate.',
-        'Give it `tls.crt`, the `tls.key` that belongs to it, and `ca.crt`.',
+        'The Secret named in `tls.secretName` has no valid certificate.',
+        'Put `tls.crt`, the matching `tls.key` and `ca.crt` in the Secret.',
       ],
       Expired: [
-        'The certificate of `tls.secretName` has ended: clients refuse it (`certificate has expired`).',
-        'Renew `tls.crt` and `tls.key` in that Secret. Members take it within a minute or two, without a restart.',
+        'The certificate in `tls.secretName` has expired, so clients reject it (`certificate has expired`).',
+        'Renew `tls.crt` and `tls.key` in that Secret. Members load them within a minute or two, without a restart.',
       ],
       Disabled: 'Clients connect without TLS; the links between members are still encrypted.',
       IssuerNotSupported: [
-        '`tls.issuerRef` is not supported yet; the certificate is signed by a CA of the cluster.',
-        'Take the field out, or name a certificate of your own in `tls.secretName`.',
+        '`tls.issuerRef` is not supported yet. The CA of the cluster signs the certificate instead.',
+        'Remove the field, or provide your own certificate with `tls.secretName`.',
       ],
     },
   },
   MembersReachable: {
-    meaning: 'The operator can ask every member.',
+    meaning: 'The operator can reach every member.',
     reasons: {
-      AllReachable: 'Every member answers.',
+      AllReachable: 'Every member responds.',
       Unreachable: [
-        'A member does not answer.',
-        'See that its pod runs, and that the operator reaches its port 9443 (network policies).',
+        'A member does not respond.',
+        'Check that its pod is running and that network policies allow the operator to reach its port 9443.',
       ],
       Suspended: SUSPENDED,
     },
   },
   BackupHealthy: {
-    meaning: 'Automatic snapshots succeed, and their copies.',
+    meaning: 'Automatic snapshots and their copies succeed.',
     reasons: {
-      NotConfigured: 'No automatic snapshots are asked for.',
-      NotYet: 'The time of the first one has not come.',
-      Succeeding: 'The last one is complete.',
-      NoPlace: ['Nobody has said where they lie.', 'Set `spec.backups`.'],
+      NotConfigured: 'Automatic snapshots are disabled.',
+      NotYet: 'The first automatic snapshot is not due yet.',
+      Succeeding: 'The last automatic snapshot is complete.',
+      NoPlace: ['No backup location is configured.', 'Set `spec.backups`.'],
       LastFailed: [
-        'The last one failed. In the same window it is tried three times.',
-        'See to what the message names; `kubectl describe snapshot` has more.',
+        'The last automatic snapshot failed. The operator makes three attempts in each window.',
+        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
       ],
       Overdue: [
-        'None was made for two days.',
-        'See that the operator runs and that the cluster is served in its `snapshotWindow`.',
+        'No automatic snapshot was created in the last two days.',
+        'Check that the operator is running and that the cluster is available during its `snapshotWindow`.',
       ],
       NotWhole: [
-        'The last one that was read back is not whole, or could not be read.',
-        'See to what the message names, and make another Snapshot, with `verify`. The next automatic one is read back at once.',
+        'The last verified snapshot is damaged or could not be read.',
+        'Fix the error in the message, and create another Snapshot with `verify`. The next automatic snapshot is verified immediately.',
       ],
       CopyFailed: [
-        'The last one is complete, and its copy for `backupCopies` is not. It is tried three times.',
-        'See to what the message names; `kubectl describe snapshot` has more.',
+        'The last automatic snapshot is complete, but copying it to `backupCopies` failed. The operator makes three attempts.',
+        'Fix the error in the message. Run `kubectl describe snapshot` for details.',
       ],
     },
   },
   Paused: {
-    meaning: 'The operator only observes.',
+    meaning: 'The operator updates the status but makes no changes.',
     reasons: {
       PausedBySpec: [
-        '`paused` is true: nothing is repaired.',
+        '`paused` is true, so the operator repairs nothing.',
         'Set it to false when you are done.',
       ],
-      NotPaused: 'The operator works.',
+      NotPaused: 'The operator manages the cluster normally.',
     },
   },
   Reconciling: {
-    meaning: 'The operator is at work.',
+    meaning: 'The operator is applying a change.',
     reasons: {
       Creating: BEING_FORMED,
       Updating: 'Users are being applied.',
-      ReplacingMember: 'A member that lost its disk is being made a new one.',
+      ReplacingMember: 'A member that lost its disk is being replaced.',
       ChangingMembers: [
-        'Shards are getting other members: `numReplicasPerShard` or `transactionLog.copies` was changed.',
-        'Wait: new members get the log before others leave. If it lasts, `Stalled` says what there is no room for; the ' +
-          'change can be taken back at any time.',
+        'Members are being added or removed because `numReplicasPerShard` or `transactionLog.copies` was changed.',
+        'Wait: new members receive the log before old members leave. If this persists, check the `Stalled` condition ' +
+          'for missing capacity. You can revert the change at any time.',
       ],
       Resharding: [
-        'Slots move to other shards, so that each has its share. All of them are served meanwhile.',
-        'Wait. `status.pendingUpdates.resharding` says how far it is, and the message what is in the way.',
+        'Slots are migrating to balance the shards. All slots are served during the migration.',
+        'Wait. `status.pendingUpdates.resharding` shows the progress, and the message reports any blocker.',
       ],
       RollingOut: [
         'Members are being restarted one by one.',
-        'Wait. `status.pendingUpdates` says what it waits for.',
+        'Wait. `status.pendingUpdates` shows what the rollout is waiting for.',
       ],
       Restarting: [
-        'Members are being restarted one by one, as `holdfast.dev/restart` has ordered.',
-        'Wait. If it lasts, see to the member that is not healthy, or remove the annotation.',
+        'Members are being restarted one by one, as requested by the annotation `holdfast.dev/restart`.',
+        'Wait. If this persists, fix the unhealthy member or remove the annotation.',
       ],
       Rebuilding: [
-        'A member gets a new volume, as `holdfast.dev/rebuild` has ordered.',
-        'Wait: a healthy member goes when all others are healthy and no other change is under way.',
+        'A member is getting a new volume, as requested by the annotation `holdfast.dev/rebuild`.',
+        'Wait: a healthy member is rebuilt only when all other members are healthy and no other change is in progress.',
       ],
       ReplacingVolumes: [
-        '`storage.size` was raised, and the StorageClass cannot expand volumes: members get new ones, one by one.',
-        'Wait. If it lasts, see to the member that is not healthy; on a full disk delete keys first.',
+        '`storage.size` was raised, but the StorageClass cannot expand volumes, so the volumes are replaced one by one.',
+        'Wait. If this persists, fix the unhealthy member. If a disk is full, delete keys first.',
       ],
       GrowingVolumes: [
-        '`storage.size` was raised, and volumes are not as large yet. Members serve on.',
-        'Wait. If it lasts, `kubectl describe pvc` on a claim that the message names says why.',
+        '`storage.size` was raised, and the volumes are being expanded. The members keep serving.',
+        'Wait. If this persists, run `kubectl describe pvc` on a claim named in the message.',
       ],
     },
   },
   Stalled: {
-    meaning: 'The operator cannot go on without help.',
+    meaning: 'The operator cannot make progress until you intervene.',
     reasons: {
       Invalid: INVALID,
       NotAccepted: NOT_ACCEPTED,
       NameTaken: [
-        'An object that the cluster needs exists and belongs to somebody else.',
-        'Remove the object that the message names, or give the cluster another name.',
+        'An object that the cluster needs already exists and has another owner.',
+        'Delete the object named in the message, or use another name for the cluster.',
       ],
       Refused: [
-        'The API server refuses an object that the cluster needs; only what depends on it waits.',
-        'Put right what the message says: a quota, a policy, a right of the operator. It is tried again within 30 s.',
+        'The API server rejects an object that the cluster needs. Only the steps that depend on this object are blocked.',
+        'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
       ],
       DeletionProtected: [
         'The cluster or its CRD was deleted while `deletionProtection` was set. The cluster keeps running.',
@@ -361,40 +370,40 @@ export const CLUSTER_CONDITIONS = {
           'taken, or clear it to delete the cluster without a final Snapshot.',
       ],
       RestoreFailed: [
-        'The backup cannot be brought to the members. Nothing of it is served. It is tried again every few minutes, ' +
-          'and at once when the spec changes.',
-        'See to what the message names. Of a place only `restoreFrom.manifest` is fixed; where it does not fit, raise ' +
-          'the memory.',
+        'The backup cannot be restored, and none of its data is served. The operator retries every few minutes, ' +
+          'and immediately when the spec changes.',
+        'Fix the error in the message. You can change the backup location but not `restoreFrom.manifest`. If the backup ' +
+          'is too large, raise the memory limit.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       MajorityLost: MAJORITY_LOST,
       DataLost: DATA_LOST,
       ZoneUnavailable: [
-        'A member is bound to a zone that has no node for it.',
-        'Add a node in that zone, or make one usable again.',
+        'A member is bound to a zone that has no usable node.',
+        'Add or repair a node in that zone.',
       ],
       Unschedulable: [
         'A pod cannot be scheduled.',
-        'Make room, or change what the scheduler names in the message: resources, taints, selectors.',
+        'Add capacity, or change the resources, taints or selectors that the scheduler reports in the message.',
       ],
       PodRefused: [
-        'A pod is not made: a quota, a limit or a policy forbids it.',
-        'Raise the quota or change the policy that the message names. Kubernetes tries again after ever longer waits, up to ' +
-          '17 minutes, or at once after `kubectl annotate statefulset <member> --overwrite retry=$RANDOM`.',
+        'A quota, limit or policy prevents the creation of a pod.',
+        'Raise the quota or change the policy named in the message. Kubernetes retries with a backoff of up to ' +
+          '17 minutes, or immediately after `kubectl annotate statefulset <member> --overwrite retry=$RANDOM`.',
       ],
       VolumeUnavailable: [
-        'A claim gets no volume.',
-        'See that the StorageClass exists and can make volumes; the message has its words. A cluster that never ' +
-          'had data can be deleted, its claims too, and made again with another `storage.storageClassName`.',
+        'No volume can be provisioned for a claim.',
+        'Check that the StorageClass exists and can provision volumes; the message includes its error. If the cluster ' +
+          'never had data, you can delete it and its claims and create it again with another `storage.storageClassName`.',
       ],
       ImageUnavailable: [
         'The image of a member cannot be pulled.',
-        'Correct `image` (or that of the chart), or the `imagePullSecrets` that it needs.',
+        'Correct `image` (in the spec or in the chart values) or `imagePullSecrets`.',
       ],
       ContainerFailing: [
-        'The container of a member does not start, or ends soon after each start.',
-        'Read its log: `kubectl logs <pod> --previous`. After `OOMKilled` raise `resources.limits.memory`. Where it ' +
-          'never ran, the message names the Secret or the volume that it lacks.',
+        'The container of a member does not start, or exits soon after each start.',
+        'Read its log with `kubectl logs <pod> --previous`. After `OOMKilled`, raise `resources.limits.memory`. If it ' +
+          'never started, the message names the missing Secret or volume.',
       ],
     },
   },
@@ -402,8 +411,8 @@ export const CLUSTER_CONDITIONS = {
     meaning: 'A CPU limit is set.',
     reasons: {
       LimitSet: [
-        '`resources.limits.cpu` is set: a member that is throttled may lose its lease.',
-        'Remove the limit, and keep the request.',
+        '`resources.limits.cpu` is set. A throttled member may lose its lease.',
+        'Remove the CPU limit and keep the request.',
       ],
     },
   },
@@ -427,7 +436,7 @@ export type ReasonOf<T extends Table, C extends keyof T> = keyof T[C]['reasons']
 
 export type ClusterConditionType = ConditionType<typeof CLUSTER_CONDITIONS>;
 
-/** Conditions that are there only while they are true (kstatus); all others are always there. */
+/** Conditions that are present only while they are true, as kstatus requires. All others are always present. */
 export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'Reconciling',
   'Stalled',
@@ -435,7 +444,7 @@ export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'ProtectionIncomplete',
 ];
 
-/** A condition as the controllers decide it; {@link mergeConditions} adds the times. */
+/** A condition as computed by a controller. {@link mergeConditions} adds the transition time. */
 export type ConditionIntent<T extends Table> = {
   [C in ConditionType<T>]: {
     readonly type: C;
@@ -445,7 +454,7 @@ export type ConditionIntent<T extends Table> = {
   };
 }[ConditionType<T>];
 
-/** The schema admits more: what a message quotes of others must never keep a status from being written. */
+/** Lower than the schema's limit, so that a long quoted error can never make a status update fail. */
 const MOST_MESSAGE_CHARACTERS = 1000;
 
 function bounded(message: string): string {
@@ -454,9 +463,9 @@ function bounded(message: string): string {
 }
 
 /**
- * The conditions that status shall show: `intents`, with `lastTransitionTime` kept where the status has
- * not changed. Conditions that are not intended disappear.
- * @param now RFC 3339
+ * Returns the conditions to write to the status. Each intent keeps its `lastTransitionTime` if its status is unchanged.
+ * Conditions that are not in `intents` are dropped.
+ * @param now the current time in RFC 3339 format.
  */
 export function mergeConditions<T extends Table>(
   current: readonly ConditionValue[],

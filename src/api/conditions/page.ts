@@ -1,4 +1,4 @@
-/** docs/CONDITIONS.md: what people read who look up a reason. Pure; generate.ts writes it. */
+/** Renders the reference page of conditions and reasons, docs/CONDITIONS.md. generate.ts writes the file. */
 import { ACL_CONDITIONS, USER_CONDITIONS } from './access.ts';
 import {
   CLUSTER_CONDITIONS,

@@ -1,9 +1,9 @@
-/** The conditions of a Snapshot: a table as those in conditions.ts. */
+/** Lists the conditions and reasons of the Snapshot resource, in the same form as conditions.ts. */
 import { type ConditionInfo, INVALID } from './conditions.ts';
 
 const COURIER_WAITS = [
-  'The pod that carries the backup does not run, or its last try has failed. It is tried a few times.',
-  'See to what the message names: a Secret, a claim, the rights of the keys, room in the store.',
+  'The pod of the backup job is not running, or its last attempt failed. The job is retried a few times.',
+  'Fix the error in the message, such as a missing Secret or claim, missing permissions or a full store.',
 ] as const;
 
 export const SNAPSHOT_CONDITIONS = {
@@ -14,75 +14,78 @@ export const SNAPSHOT_CONDITIONS = {
   Ready: {
     meaning: 'The backup is complete.',
     reasons: {
-      Complete: 'The backup is complete, and can be restored.',
-      ClusterNotFound: ['The cluster does not exist.', 'Name one that does.'],
+      Complete: 'The backup is complete and can be restored.',
+      ClusterNotFound: [
+        'The cluster does not exist.',
+        'Create the Snapshot with the name of an existing cluster.',
+      ],
       ClusterNotReady: [
-        'The cluster is suspended, or not formed yet.',
-        'Wait, or see the conditions of the cluster.',
+        'The cluster is suspended or is still being created.',
+        'Wait, or check the conditions of the cluster.',
       ],
       NoPlace: [
-        'Neither the snapshot nor its cluster says where backups lie.',
-        'Set `spec.backups` of either.',
+        'No backup location is configured.',
+        'Set `spec.backups` on the Snapshot or the MemoryCluster.',
       ],
       SourceNotFound: [
-        'The Snapshot of `copyOf` does not exist.',
-        'Name one that does. Of a backup without a Snapshot the files can be copied as they are.',
+        'The Snapshot named in `copyOf` does not exist.',
+        'Create the copy from an existing Snapshot. If a backup has no Snapshot, you can copy its files directly.',
       ],
       SourceNotReady: [
-        'The Snapshot of `copyOf` is not complete, or is being deleted.',
-        'Wait, or see its conditions.',
+        'The Snapshot named in `copyOf` is not complete or is being deleted.',
+        'Wait, or check the conditions of that Snapshot.',
       ],
       TwoIdentities: [
-        'The places of backup and copy know their clients by two ServiceAccounts, and a pod has one.',
-        'Name a Secret with keys (`s3.secretName`) in the place of the copy, or give one ServiceAccount the rights to both.',
+        'The source and destination of the copy use different ServiceAccounts, but a pod can have only one.',
+        'Set `s3.secretName` on the destination to a Secret with access keys, or give one ServiceAccount access to both locations.',
       ],
-      Creating: 'The backup is being made.',
+      Creating: 'The backup is being created.',
       Retrying: COURIER_WAITS,
       Refused: [
-        'The API server refuses an object that is needed for it.',
-        'Put right what the message says: a quota, a policy, a right of the operator. It is tried again within 30 s.',
+        'The API server rejects an object that the backup needs.',
+        'Fix the quota, policy or operator permission named in the message. The operator retries within 30 s.',
       ],
       Failed: [
-        'The backup could not be made.',
-        'See to what the message names, delete the Snapshot and create it again.',
+        'The backup failed.',
+        'Fix the error in the message, then delete the Snapshot and create it again.',
       ],
       Removing: 'The Snapshot was deleted, and its backup is being removed.',
       RemovalFailed: [
-        'The Snapshot was deleted, and its backup cannot be removed. It is tried again every few minutes.',
-        'See to what the message names, or set `deletionPolicy` to `Retain` to leave the backup where it lies.',
+        'The Snapshot was deleted, but its backup cannot be removed. The operator retries every few minutes.',
+        'Fix the error in the message, or set `deletionPolicy` to `Retain` to keep the backup.',
       ],
     },
   },
   Verified: {
-    meaning: 'The backup was read back and is whole.',
+    meaning: 'The backup was read back and is intact.',
     reasons: {
-      Whole: 'Every part was read back and is what was written.',
-      NotAsked: ['Nobody has read it back.', 'Set `verify` to true to have that done.'],
-      NotComplete: 'There is nothing to read back yet.',
-      Verifying: 'It is being read back.',
+      Whole: 'Every part was read back and matches the data that was written.',
+      NotAsked: ['Verification was not requested.', 'Set `verify` to true to verify the backup.'],
+      NotComplete: 'The backup is not complete yet.',
+      Verifying: 'The backup is being verified.',
       Retrying: COURIER_WAITS,
       NotWhole: [
-        'It could not be read back.',
-        'Do not count on it before you know why: the message says what is wrong. Set `verify` to false and to true ' +
-          'again for another try.',
+        'The backup is damaged or could not be read.',
+        'Do not rely on the backup until you have resolved the error in the message. To retry, set `verify` to false ' +
+          'and then to true.',
       ],
     },
   },
   Exported: {
-    meaning: 'An RDB file with the same content lies beside the backup.',
+    meaning: 'An RDB file with the same content is stored next to the backup.',
     reasons: {
       Written: 'The file is complete; `status.rdb` has its name.',
-      NotAsked: ['Nobody has asked for one.', 'Set `rdb` to true to have it written.'],
-      NotYet: 'The backup is not complete yet, or is being read back first.',
+      NotAsked: ['An RDB file was not requested.', 'Set `rdb` to true to export one.'],
+      NotYet: 'The backup is not complete yet, or is being verified first.',
       Writing: 'The file is being written.',
       Retrying: COURIER_WAITS,
       Encrypted: [
-        'Everything in this place is encrypted before it leaves the cluster, and Redis reads no such file.',
-        'Make a Snapshot with `copyOf`, `rdb: true` and a place without `encryption`.',
+        'This backup location is encrypted, and Redis cannot read an encrypted RDB file.',
+        'Create a Snapshot with `copyOf`, `rdb: true` and a backup location without `encryption`.',
       ],
       Failed: [
         'The file could not be written.',
-        'See to what the message names. Set `rdb` to false and to true again for another try.',
+        'Fix the error in the message. To retry, set `rdb` to false and then to true.',
       ],
     },
   },

@@ -1,4 +1,4 @@
-/** Pieces of schema that several kinds or several fields share. */
+/** Declares the schema fragments that several kinds or fields share. */
 import { QUANTITY_PATTERN } from './quantity.ts';
 import {
   choice,
@@ -17,9 +17,9 @@ import type { ValueOf } from './schema.ts';
 
 export { QUANTITY_PATTERN };
 
-/** The longest name that Kubernetes allows an object. */
+/** The maximum length of a Kubernetes object name. */
 const NAME_LENGTH = 253;
-/** The longest label value and label name; a label key also has a prefix of up to 253 and a slash. */
+/** The maximum length of a label value or name. A label key adds a prefix of up to 253 characters and a slash. */
 const LABEL_VALUE_LENGTH = 63;
 const LABEL_KEY_LENGTH = 317;
 
@@ -34,7 +34,7 @@ export function objectName(description: string) {
   );
 }
 
-/** As {@link objectName}, but it must be given. */
+/** Like {@link objectName}, but required. */
 export function requiredName(description: string) {
   return required(
     text(description, {
@@ -61,19 +61,19 @@ export function annotations(description: string) {
 }
 
 const computeAmounts = {
-  cpu: quantity('Cores, as a Kubernetes quantity, such as 500m.'),
-  memory: quantity('Bytes, as a Kubernetes quantity, such as 2Gi.'),
+  cpu: quantity('CPU cores as a Kubernetes quantity, such as 500m.'),
+  memory: quantity('Memory as a Kubernetes quantity, such as 2Gi.'),
 };
 
 /** Requests and limits of one container; `{}` when unset. */
 export function resources(description: string) {
   return present(
     object(description, {
-      requests: present(object('What is set aside for the container.', computeAmounts)),
+      requests: present(object('The resources reserved for the container.', computeAmounts)),
       limits: present(
         object(
-          'What the container may not exceed. The memory request always equals the memory limit. A ' +
-            'CPU limit is allowed but not advised: throttling breaks leases.',
+          'The resource limits of the container. The memory request always equals the memory limit. A ' +
+            'CPU limit is not recommended, because a throttled member can lose its lease.',
           computeAmounts,
         ),
       ),
@@ -84,9 +84,14 @@ export function resources(description: string) {
 export type ResourceAmounts = ValueOf<ReturnType<typeof resources>>;
 
 const selectorExpression = object('A requirement on the value of one label.', {
-  key: required(text('The label.', { maxLength: LABEL_KEY_LENGTH })),
+  key: required(text('The label key.', { maxLength: LABEL_KEY_LENGTH })),
   operator: required(
-    choice('How the label relates to the values.', ['In', 'NotIn', 'Exists', 'DoesNotExist']),
+    choice('The relationship between the label and the values.', [
+      'In',
+      'NotIn',
+      'Exists',
+      'DoesNotExist',
+    ]),
   ),
   values: present(
     list(
@@ -108,32 +113,39 @@ function labelSelector(description: string) {
 const CIDR = { maxLength: 64, pattern: '^[0-9a-fA-F:.]+/[0-9]{1,3}$' };
 
 /** As in networking.k8s.io/v1. */
-export const networkPeer = object('Who may connect: pods, namespaces or a range of addresses.', {
-  podSelector: labelSelector('Pods with these labels, in the namespaces selected beside it.'),
-  namespaceSelector: labelSelector('Namespaces with these labels; absent means this namespace.'),
-  ipBlock: object('A range of addresses, instead of selectors.', {
-    cidr: required(text('The range, such as 10.0.0.0/8.', CIDR)),
-    except: present(list('Ranges inside it that may not connect.', text('A range.', CIDR), 50)),
-  }),
-});
+export const networkPeer = object(
+  'A source that can connect: pods, namespaces or an IP address range.',
+  {
+    podSelector: labelSelector(
+      'Selects pods by label, within the namespaces that namespaceSelector selects.',
+    ),
+    namespaceSelector: labelSelector(
+      'Selects namespaces by label. Defaults to the namespace of the cluster.',
+    ),
+    ipBlock: object('An IP address range. Cannot be combined with selectors.', {
+      cidr: required(text('The range in CIDR notation, such as 10.0.0.0/8.', CIDR)),
+      except: present(list('Ranges within cidr that cannot connect.', text('A range.', CIDR), 50)),
+    }),
+  },
+);
 
 /** As in core/v1. */
 export const toleration = object('A taint that the pods tolerate.', {
   key: defaulted(
-    text('The taint; empty with operator Exists tolerates every taint.', {
+    text('The taint key. An empty key with operator Exists tolerates every taint.', {
       maxLength: LABEL_KEY_LENGTH,
     }),
     '',
   ),
   operator: defaulted(choice('How the taint is matched.', ['Equal', 'Exists']), 'Equal'),
   value: defaulted(text('The value of the taint.', { maxLength: LABEL_VALUE_LENGTH }), ''),
-  effect: choice('The effect tolerated; absent means all.', [
+  effect: choice('The taint effect to tolerate. If unset, all effects are tolerated.', [
     'NoSchedule',
     'PreferNoSchedule',
     'NoExecute',
   ]),
   tolerationSeconds: integer(
-    'How long a pod stays on a node with a NoExecute taint, in seconds; absent means for ever.',
+    'How long a pod stays on a node with a NoExecute taint, in seconds. If unset, it stays indefinitely.',
     { minimum: 0, maximum: 1_000_000_000 },
   ),
 });
@@ -149,30 +161,32 @@ export const secretKey = object('One key of a Secret in the same namespace.', {
   ),
 });
 
-/** A moment, RFC 3339. */
+/** A timestamp in RFC 3339 format. */
 export function moment(description: string) {
   return text(description, { maxLength: 64, format: 'date-time' });
 }
 
 /** metav1.Condition. */
 const condition = object('One aspect of the state of the object.', {
-  type: required(text('What it is about.', { maxLength: 64 })),
-  status: required(choice('Does it hold?', ['True', 'False', 'Unknown'])),
-  observedGeneration: integer('The generation of the spec that it was judged by.', { minimum: 0 }),
-  lastTransitionTime: required(moment('When the status last changed.')),
-  reason: required(text('Why, as a word for programs.', { maxLength: 128 })),
-  message: required(text('Why, as a sentence for people.', { maxLength: 4096 })),
+  type: required(text('The type of the condition.', { maxLength: 64 })),
+  status: required(choice('Whether the condition is true.', ['True', 'False', 'Unknown'])),
+  observedGeneration: integer('The spec generation that the condition is based on.', {
+    minimum: 0,
+  }),
+  lastTransitionTime: required(moment('The time when the status last changed.')),
+  reason: required(text('A machine-readable reason for the status.', { maxLength: 128 })),
+  message: required(text('A human-readable explanation of the status.', { maxLength: 4096 })),
 });
 
 export type ConditionValue = ValueOf<typeof condition>;
 
 export const conditions = present(
-  listByKey('The state of the object, one aspect each.', condition, {
+  listByKey('The current conditions of the object.', condition, {
     mapKey: 'type',
     maxItems: 32,
   }),
 );
 
-export const observedGeneration = integer('The generation of the spec that the status is about.', {
+export const observedGeneration = integer('The spec generation that this status is based on.', {
   minimum: 0,
 });

@@ -8,7 +8,7 @@ import { customResourceDefinition } from './openapi.ts';
 const root = join(import.meta.dirname, '../../..');
 const crds = Object.values(KINDS).map(customResourceDefinition);
 
-test.each([...generatedFiles()])('%s is what the declarations say', (path, content) => {
+test.each([...generatedFiles()])('%s matches the output of the generator', (path, content) => {
   expect(readFileSync(join(root, path), 'utf8')).toBe(content);
 });
 
@@ -16,7 +16,7 @@ test('each CRD is below 200 kB', () => {
   for (const crd of crds) expect(JSON.stringify(crd).length).toBeLessThan(200_000);
 });
 
-test('everything has a description and a maximum, and nothing is left unstructured', () => {
+test('every field has a description and a size limit, and no field is unstructured', () => {
   const missing: string[] = [];
   const visit = (schema: unknown, path: string): void => {
     if (typeof schema !== 'object' || schema === null) return;
@@ -44,12 +44,12 @@ test('everything has a description and a maximum, and nothing is left unstructur
   expect(missing).toEqual([]);
 });
 
-test('every column of kubectl get is one value: lists and objects would be shown as JSON', () => {
+test('every kubectl get column is a scalar, because lists and objects would print as JSON', () => {
   const unreadable = Object.values(KINDS).flatMap((kind) => {
     const text = JSON.stringify(customResourceDefinition(kind));
     const schema = JSON.parse(text).spec.versions[0].schema.openAPIV3Schema;
     return kind.columns.flatMap(({ name, jsonPath }) => {
-      // The API server alone describes the metadata.
+      // The CRD has no schema for metadata; the API server defines it.
       if (jsonPath.startsWith('.metadata.')) return [];
       const steps = jsonPath
         .replace(/\[\?.+\]/, '.items')
@@ -65,6 +65,6 @@ test('every column of kubectl get is one value: lists and objects would be shown
   expect(unreadable).toEqual([]);
 });
 
-test('short names are those of the reference and differ', () => {
+test('short names are the documented ones and are unique', () => {
   expect(Object.values(KINDS).map((kind) => kind.shortName)).toEqual(['hfc', 'hfu', 'hfa', 'hfs']);
 });

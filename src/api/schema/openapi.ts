@@ -1,4 +1,4 @@
-/** The CustomResourceDefinitions, made from the declarations of the kinds. */
+/** Builds the CustomResourceDefinitions from the declarations of the kinds. */
 import { unreachable } from '#base/invariant.ts';
 import { CATEGORY, GROUP, VERSION } from '#api/kinds.ts';
 import type { Column, KindDefinition } from '#api/kinds.ts';
@@ -9,7 +9,7 @@ import type { ListSchema, Node, NumberSchema, StringSchema } from './schema.ts';
 
 type JsonObject = Readonly<Record<string, Json>>;
 
-/** The CRD of one kind, as the API server wants it. */
+/** Returns the CRD manifest of one kind. */
 export function customResourceDefinition(definition: KindDefinition): JsonObject {
   const { kind, plural, singular, shortName, columns, scale } = definition;
   return {
@@ -72,7 +72,7 @@ function validations(rules: readonly Rule<never>[]): JsonObject {
   const list = rules.map(({ cel, message, field }) => ({
     rule: cel,
     message,
-    // The schema of metadata is not ours, so a rule on it cannot name its field.
+    // The CRD has no schema for metadata, so a rule on metadata cannot have a field path.
     ...(field.startsWith('metadata') ? {} : { fieldPath: `.${field}` }),
   }));
   return { 'x-kubernetes-validations': list };
@@ -155,7 +155,7 @@ function listType({ item, maxItems, listType, mapKey }: ListSchema): JsonObject 
   };
 }
 
-/** The default for the API server: none where empty means unset, unless a field inside has one. */
+/** Returns the default to put in the CRD. Empty defaults are omitted, except for an object with defaulted fields. */
 function defaultOf(node: Node): Json | undefined {
   if (node.presence !== 'defaulted') return undefined;
   if (node.schema.type === 'object') {

@@ -30,24 +30,24 @@ function errorsOf(sample: RuleSample): readonly FieldError[] {
   return parsed.ok ? [] : parsed.errors;
 }
 
-test.each(RULE_SAMPLES)('the parser judges $title as the samples say', (sample) => {
+test.each(RULE_SAMPLES)('the parser returns the expected result for $title', (sample) => {
   const { refusedBy, field } = sample;
   const expected = refusedBy === null ? [] : [{ rule: refusedBy, field }];
   expect(errorsOf(sample).map(({ rule, field }) => ({ rule, field }))).toEqual(expected);
 });
 
-test('every rule has a sample that it refuses', () => {
+test('every rule has a sample that it rejects', () => {
   const refused = new Set(RULE_SAMPLES.map((sample) => sample.refusedBy));
   const rules = Object.values(KINDS).flatMap(({ rootRules, specRules }) => [
     ...rootRules,
     ...specRules,
   ]);
   const unproved = rules.map(({ id, name }) => `${id} ${name}`).filter((id) => !refused.has(id));
-  // U1 is the same rule as A1 and N1, under the name that the reference gives it.
+  // U1 is the same rule as A1 and N1 under another ID.
   expect(unproved).toEqual(['U1 Name']);
 });
 
-test('a minimal cluster gets every default of the reference', () => {
+test('a minimal cluster gets every documented default', () => {
   expect(cluster({ numShards: 1 }).spec).toMatchInlineSnapshot(`
     {
       "access": {},
@@ -134,7 +134,7 @@ test('a minimal cluster gets every default of the reference', () => {
   `);
 });
 
-test('what is given wins over the default, null and absent do not', () => {
+test('an explicit value overrides the default, but null and absent fields do not', () => {
   const { spec } = cluster({ numReplicasPerShard: 0, port: null, storage: { size: 2048 } });
   expect(spec.numReplicasPerShard).toBe(0);
   expect(spec.port).toBe(6379);
@@ -142,7 +142,7 @@ test('what is given wins over the default, null and absent do not', () => {
   expect(spec.storage.reclaimPolicy).toBe('Retain');
 });
 
-test('an unknown field is an error in a file and ignored from an API server', () => {
+test('an unknown field is an error in a file and is ignored in an object from the API server', () => {
   const object = manifest('MemoryCluster', { numShard: 3, tls: { issuer: 'x' } });
   const parsed = parseManifest('MemoryCluster', object);
   expect(parsed.ok ? [] : parsed.errors.map((error) => `${error.field} ${error.rule}`)).toEqual([
@@ -152,7 +152,7 @@ test('an unknown field is an error in a file and ignored from an API server', ()
   expect(parseManifest('MemoryCluster', object, { unknownFields: 'ignore' }).ok).toBe(true);
 });
 
-test('another kind, version or no name is an error', () => {
+test('a wrong kind, a wrong version or a missing name is an error', () => {
   const errors = [
     manifest('User', {}),
     { ...manifest('MemoryCluster', {}), apiVersion: 'v1' },
@@ -172,7 +172,7 @@ test('another kind, version or no name is an error', () => {
   ]);
 });
 
-test('a status is read leniently: lists are there, what does not parse counts as none', () => {
+test('a status is parsed leniently: missing lists are empty, and an invalid status is dropped', () => {
   const object = { ...manifest('MemoryCluster', {}), status: { phase: 'available', future: 1 } };
   const parsed = parseManifest('MemoryCluster', object);
   expect(parsed.ok && parsed.value.status).toMatchObject({
@@ -185,11 +185,11 @@ test('a status is read leniently: lists are there, what does not parse counts as
   expect(again.ok && again.value.status).toBe(undefined);
 });
 
-test('a maximum stands at every list, map and string', () => {
+test('a list declares its maximum length', () => {
   expect(aclSpec.schema).toMatchObject({ fields: { userNames: { schema: { maxItems: 100 } } } });
 });
 
-test('fields that do nothing yet are named when they are set', () => {
+test('fields without effect are reported when they are set', () => {
   expect(inactiveFields(cluster({}).spec)).toEqual([]);
   const { spec } = cluster({
     parameterGroupName: 'mine',

@@ -1,9 +1,9 @@
 /**
- * Objects of our kinds as the API server would admit them, without an API server: defaults filled in,
- * schema and rules checked. Local mode refuses what the API server would refuse; the reconcile checks
- * again what the API server let through, since an older CRD may be installed.
+ * Parses Holdfast resources as the API server would: it applies defaults and checks the schema and the rules. Local
+ * mode uses it to reject the same manifests as the API server. The operator uses it to validate objects again, because
+ * an older CRD may be installed.
  *
- * Invariant: a value that comes out has every default, also the empty ones that the CRD leaves out.
+ * Invariant: a parsed value has every default, including the empty defaults that the CRD omits.
  */
 import { unreachable } from '#base/invariant.ts';
 import { API_VERSION, KINDS } from '#api/kinds.ts';
@@ -20,13 +20,13 @@ import type {
   StringSchema,
 } from './schema.ts';
 
-/** One thing wrong with an object. */
+/** One validation error. */
 export interface FieldError {
   /** The path, such as `spec.numShards`. */
   readonly field: string;
-  /** What stood there; undefined when nothing did, or a secret. */
+  /** The invalid value; undefined if it is missing or secret. */
   readonly value: unknown;
-  /** A word of the schema (`minimum`, `required`, …) or a rule (`S1 NodeCount`). */
+  /** A schema keyword (`minimum`, `required`, …) or a rule (`S1 NodeCount`). */
   readonly rule: string;
   readonly message: string;
 }
@@ -38,11 +38,11 @@ export type Parsed<T> =
 export interface ParseOptions<T> {
   /** `ignore` for objects from an API server, whose CRD may be newer. Default: `refuse`. */
   readonly unknownFields?: 'refuse' | 'ignore';
-  /** The state before, for the rules on changes. */
+  /** The previous version of the object, for transition rules. */
   readonly previous?: T;
 }
 
-/** Judges `object` as a manifest of `kind`. `metadata` beyond the name is passed through unjudged. */
+/** Validates `object` as a manifest of `kind`. Metadata other than the name is passed through unchecked. */
 export function parseManifest<K extends Kind>(
   kind: K,
   object: unknown,
@@ -59,7 +59,7 @@ export function parseManifest<K extends Kind>(
   if (object.kind !== kind) return refuse('kind', object.kind, 'kind', `must be ${kind}`);
   const metadata = object.metadata;
   if (!isRecord(metadata) || typeof metadata.name !== 'string') {
-    return refuse('metadata.name', undefined, 'required', 'must be given');
+    return refuse('metadata.name', undefined, 'required', 'is required');
   }
   const definition = KINDS[kind];
   const scope = { report, unknownFields: options.unknownFields ?? 'refuse' };
@@ -71,12 +71,12 @@ export function parseManifest<K extends Kind>(
   }
   checkRules(definition.rootRules, { metadata: { name: metadata.name } }, undefined, '', report);
   if (object.spec === undefined || object.spec === null) {
-    report({ field: 'spec', value: undefined, rule: 'required', message: 'must be given' });
+    report({ field: 'spec', value: undefined, rule: 'required', message: 'is required' });
   }
   const before = errors.length;
   const spec = parseValue(definition.spec, object.spec ?? {}, 'spec', scope);
   if (errors.length === before) {
-    // The spec has passed the schema that the rules' type was made from.
+    // The casts are safe: the spec has passed the schema from which the type of the rules is derived.
     const old = options.previous?.spec as never;
     const isWritten = scope.unknownFields === 'refuse';
     const rules = definition.specRules.filter((rule) => isWritten || !rule.onlyWhenWritten);
@@ -94,7 +94,7 @@ export function parseManifest<K extends Kind>(
   return { ok: true, value: value as unknown as ResourceOf[K] };
 }
 
-/** All errors in one line, for a condition or a terminal. */
+/** Formats all errors as one line, for a condition or a terminal. */
 export function describeErrors(errors: readonly FieldError[]): string {
   return errors.map((error) => `${error.field}: ${error.message} (${error.rule})`).join('; ');
 }
@@ -103,7 +103,7 @@ function refuse(field: string, value: unknown, rule: string, message: string): P
   return { ok: false, errors: [{ field, value, rule, message }] };
 }
 
-/** A status that does not parse counts as none: the operator writes it anew. */
+/** Returns undefined for an invalid status, so that the operator writes a new one. */
 function parseStatus(node: Node, value: unknown): unknown {
   if (value === undefined || value === null) return undefined;
   let broken = false;
@@ -137,7 +137,7 @@ interface Scope {
   readonly unknownFields: 'refuse' | 'ignore';
 }
 
-/** `value` (not undefined, not null) as `node` wants it; after a report the result means nothing. */
+/** Parses `value` (neither undefined nor null) against `node`. The result is meaningless if an error is reported. */
 function parseValue(node: Node, value: unknown, field: string, scope: Scope): unknown {
   const { schema } = node;
   const fail = (rule: string, message: string): undefined => {
@@ -221,7 +221,7 @@ function parseList(schema: ListSchema, value: unknown[], field: string, scope: S
     if (schema.listType !== 'atomic') {
       const key = schema.listType === 'set' ? parsed : valueAt(parsed, schema.mapKey ?? '');
       if (seen.has(key)) {
-        scope.report({ field: path, value: key, rule: 'duplicate', message: 'stands there twice' });
+        scope.report({ field: path, value: key, rule: 'duplicate', message: 'is a duplicate' });
       }
       seen.add(key);
     }
@@ -260,7 +260,7 @@ function parseObject(
     else if (node.presence === 'defaulted') {
       result[name] = parseValue(node, node.fallback, path, scope);
     } else if (node.presence === 'required') {
-      scope.report({ field: path, value: undefined, rule: 'required', message: 'must be given' });
+      scope.report({ field: path, value: undefined, rule: 'required', message: 'is required' });
     }
   }
   if (scope.unknownFields === 'refuse') {

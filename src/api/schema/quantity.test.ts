@@ -16,7 +16,7 @@ test.each([
   expect(parseQuantity(text)).toBe(value);
 });
 
-test.each(['', '1 Gi', '-1', 'Gi', '1GiB', '.', '1e'])('%j is no quantity', (text) => {
+test.each(['', '1 Gi', '-1', 'Gi', '1GiB', '.', '1e'])('%j is not a quantity', (text) => {
   expect(new RegExp(QUANTITY_PATTERN).test(text)).toBe(false);
   expect(parseQuantity(text)).toBe(undefined);
 });
@@ -31,7 +31,7 @@ test('bytes are written in the largest unit that divides them', () => {
   ]);
 });
 
-test('bytes are rounded for people', () => {
+test('bytes are rounded for display', () => {
   const bytes = [5, 1536, 700_000_000, 1_288_490_189, 5e13];
   expect(bytes.map(roundBytes)).toEqual(['5', '1.5Ki', '668Mi', '1.2Gi', '45Ti']);
 });

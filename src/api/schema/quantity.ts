@@ -1,6 +1,6 @@
-/** Kubernetes quantities ("512Mi", "100m", "2e9"): to numbers, and byte counts back to text. */
+/** Parses Kubernetes quantities ("512Mi", "100m", "2e9") and formats byte counts as quantities. */
 
-/** What a quantity may look like; no sign, because nothing of ours can be negative. RE2 and JavaScript. */
+/** The syntax of a quantity, valid in RE2 and JavaScript. It has no sign, because no field can be negative. */
 export const QUANTITY_PATTERN = '^[0-9]+(\\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$';
 
 const MATCHER = /^([0-9]+(?:\.[0-9]+)?)(?:([KMGTPE]i|[numkMGTPE])|[eE]([+-]?[0-9]+))?$/;
@@ -31,7 +31,7 @@ export function parseQuantity(quantity: string): number | undefined {
   return Number(digits) * (FACTORS[suffix] ?? 10 ** Number(exponent));
 }
 
-/** Bytes as the largest binary unit that divides them: 1073741824 → "1Gi", 1000 → "1000". */
+/** Formats bytes in the largest binary unit that divides them: 1073741824 → "1Gi", 1000 → "1000". */
 export function formatBytes(bytes: number): string {
   for (const unit of ['Ei', 'Pi', 'Ti', 'Gi', 'Mi', 'Ki']) {
     const factor = FACTORS[unit] ?? 1;
@@ -40,7 +40,7 @@ export function formatBytes(bytes: number): string {
   return String(bytes);
 }
 
-/** Bytes for people, in three digits or so: 1288490189 → "1.2Gi". */
+/** Rounds bytes to about three digits for display: 1288490189 → "1.2Gi". */
 export function roundBytes(bytes: number): string {
   for (const unit of ['Ti', 'Gi', 'Mi', 'Ki']) {
     const count = bytes / (FACTORS[unit] ?? 1);

@@ -1,7 +1,7 @@
 /**
- * Objects on which the schema, the CEL rules and the functions beside them must agree. The unit test asks
- * the parser; the Kubernetes test asks a real API server (dry run) about the same objects. Each refused
- * sample breaks exactly one rule.
+ * Lists sample objects that the CEL rules and their equivalent functions must accept or reject alike. A unit test runs
+ * the samples through the parser, and a Kubernetes test sends them to a real API server as a dry run. Each rejected
+ * sample violates exactly one rule.
  */
 import type { Kind } from '#api/kinds.ts';
 import type { Json } from '#api/object.ts';
@@ -14,11 +14,11 @@ export interface RuleSample {
   /** Default: `sample`. */
   readonly name?: string;
   readonly spec: Spec;
-  /** The spec before, for rules on changes. */
+  /** The previous spec, for transition rules. */
   readonly previous?: Spec;
-  /** The rule that refuses it, as in `FieldError.rule`; null: admitted. */
+  /** The rule that rejects the sample, as in `FieldError.rule`; null if the sample is valid. */
   readonly refusedBy: string | null;
-  /** The field blamed; for refused samples. */
+  /** The field that the error names, for rejected samples. */
   readonly field?: string;
 }
 
@@ -100,7 +100,7 @@ const admitted: readonly RuleSample[] = [
     refusedBy: null,
   },
   {
-    title: 'a plain Redis whose description changes',
+    title: 'a standalone cluster whose description changes',
     kind: 'MemoryCluster',
     spec: { clusterMode: false, description: 'after' },
     previous: { clusterMode: false },
@@ -151,11 +151,16 @@ const admitted: readonly RuleSample[] = [
     },
     refusedBy: null,
   },
-  { title: 'an ACL of two', kind: 'ACL', spec: { userNames: ['app', 'default'] }, refusedBy: null },
-  { title: 'an ACL of nobody', kind: 'ACL', spec: { userNames: [] }, refusedBy: null },
+  {
+    title: 'an ACL with two users',
+    kind: 'ACL',
+    spec: { userNames: ['app', 'default'] },
+    refusedBy: null,
+  },
+  { title: 'an ACL without users', kind: 'ACL', spec: { userNames: [] }, refusedBy: null },
   { title: 'a snapshot', kind: 'Snapshot', spec: { clusterName: 'shop' }, refusedBy: null },
   {
-    title: 'a snapshot with a place of its own',
+    title: 'a snapshot with its own location',
     kind: 'Snapshot',
     spec: { clusterName: 'shop', backups: { volumeClaim: CLAIM }, deletionPolicy: 'Delete' },
     refusedBy: null,
@@ -183,7 +188,7 @@ const admitted: readonly RuleSample[] = [
     refusedBy: null,
   },
   {
-    title: 'the place of a backup corrected',
+    title: 'a corrected restore location',
     kind: 'MemoryCluster',
     spec: { restoreFrom: { backups: { s3: BUCKET }, manifest: 'shop/id/nightly.json' } },
     previous: {
@@ -192,7 +197,7 @@ const admitted: readonly RuleSample[] = [
     refusedBy: null,
   },
   {
-    title: 'a Snapshot to begin with, whose keys expire later',
+    title: 'a restore from a Snapshot with shifted expiry times',
     kind: 'MemoryCluster',
     spec: { restoreFrom: { snapshotName: 'nightly', expiry: 'shift' } },
     previous: { restoreFrom: { snapshotName: 'nightly' } },
@@ -260,8 +265,8 @@ const ruleBroken: readonly RuleSample[] = [
     'S1 NodeCount',
     'spec.numShards',
   ),
-  cluster('the port of metrics', { port: 9121 }, 'S2 PortReserved', 'spec.port'),
-  cluster('the port of the pulse', { port: 16380 }, 'S2 PortReserved', 'spec.port'),
+  cluster('the metrics port', { port: 9121 }, 'S2 PortReserved', 'spec.port'),
+  cluster('the heartbeat port', { port: 16380 }, 'S2 PortReserved', 'spec.port'),
   cluster(
     'plaintext with passwords',
     { tlsEnabled: false, aclName: 'my-acl' },
@@ -310,15 +315,15 @@ const ruleBroken: readonly RuleSample[] = [
     'S9 LogCopies',
     'spec.transactionLog.copies',
   ),
-  cluster('a peer that is nobody', { access: { from: [{}] } }, 'S11 PeerKind', 'spec.access.from'),
+  cluster('an empty peer', { access: { from: [{}] } }, 'S11 PeerKind', 'spec.access.from'),
   cluster(
-    'a peer of addresses and pods',
+    'a peer with both an address range and a selector',
     { access: { from: [{ ipBlock: { cidr: '10.0.0.0/8' }, podSelector: {} }] } },
     'S11 PeerKind',
     'spec.access.from',
   ),
   cluster(
-    'a selector In nothing',
+    'an In selector without values',
     {
       access: {
         from: [{ podSelector: { matchExpressions: [{ key: 'app', operator: 'In' }] } }],
@@ -328,62 +333,62 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.access.from',
   ),
   cluster(
-    'reads that wait for a log that writes do not wait for',
+    'log reads with async durability',
     { reads: 'log', durability: 'async' },
     'S13 LoggedReadsNeedSync',
     'spec.reads',
   ),
   cluster(
-    'a plain Redis of two shards',
+    'standalone mode with two shards',
     { clusterMode: false, numShards: 2 },
     'S14 PlainIsOneShard',
     'spec.clusterMode',
   ),
   cluster(
-    'two places for backups',
+    'two locations for backups',
     { backups: { volumeClaim: CLAIM, s3: BUCKET } },
     'S16 OnePlace',
     'spec.backups',
   ),
   cluster(
-    'two places for copies',
+    'two locations for copies',
     { backupCopies: { volumeClaim: CLAIM, s3: BUCKET } },
     'S16 OnePlace',
     'spec.backupCopies',
   ),
   cluster(
-    'a backup that is nowhere',
+    'a manifest without a location',
     { restoreFrom: { backups: {}, manifest: 'a.json' } },
     'S17 RestorePlace',
     'spec.restoreFrom',
   ),
   cluster(
-    'a place without a manifest',
+    'a location without a manifest',
     { restoreFrom: { backups: { s3: BUCKET } } },
     'S17 RestorePlace',
     'spec.restoreFrom',
   ),
   cluster(
-    'a Snapshot and a place',
+    'both a Snapshot and a location',
     { restoreFrom: { snapshotName: 'nightly', backups: { s3: BUCKET } } },
     'S17 RestorePlace',
     'spec.restoreFrom',
   ),
   cluster(
-    'two origins',
+    'both snapshotName and restoreFrom',
     { snapshotName: 'nightly', restoreFrom: { backups: { s3: BUCKET }, manifest: 'a.json' } },
     'S18 OneOrigin',
     'spec.restoreFrom',
   ),
   changed(
-    'another backup to begin with',
+    'a changed manifest to restore',
     { restoreFrom: { backups: { s3: BUCKET }, manifest: 'a.json' } },
     { restoreFrom: { backups: { s3: BUCKET }, manifest: 'b.json' } },
     'S5 RestoreFromImmutable',
     'spec.restoreFrom',
   ),
   changed(
-    'another Snapshot to begin with',
+    'a changed Snapshot to restore',
     { restoreFrom: { snapshotName: 'monday' } },
     { restoreFrom: { snapshotName: 'tuesday' } },
     'S5 RestoreFromImmutable',
@@ -398,9 +403,9 @@ const ruleBroken: readonly RuleSample[] = [
   ),
   changed('another port', {}, { port: 7000 }, 'S2 PortImmutable', 'spec.port'),
   changed('the default port again', { port: 7000 }, {}, 'S2 PortImmutable', 'spec.port'),
-  changed('TLS taken away', {}, { tlsEnabled: false }, 'S3 TlsImmutable', 'spec.tlsEnabled'),
+  changed('TLS turned off', {}, { tlsEnabled: false }, 'S3 TlsImmutable', 'spec.tlsEnabled'),
   changed(
-    'a snapshot taken away',
+    'snapshotName removed',
     { snapshotName: 'backup' },
     {},
     'S5 RestoreImmutable',
@@ -414,7 +419,7 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.storage',
   ),
   changed(
-    'encryption taken away',
+    'encryption turned off',
     { storage: { encryption: { secretName: 'key' } } },
     { storage: null },
     'S10 EncryptionImmutable',
@@ -465,7 +470,7 @@ const ruleBroken: readonly RuleSample[] = [
     field: 'spec.copyOf',
   },
   {
-    title: 'a snapshot of nothing',
+    title: 'a snapshot without a source',
     kind: 'Snapshot',
     spec: { verify: true },
     refusedBy: 'P3 OneOrigin',
@@ -479,14 +484,14 @@ const ruleBroken: readonly RuleSample[] = [
     field: 'spec.clusterName',
   },
   {
-    title: 'a copy that goes nowhere',
+    title: 'a copy without a destination',
     kind: 'Snapshot',
     spec: { copyOf: 'a', backups: {} },
     refusedBy: 'P4 CopyPlace',
     field: 'spec.backups',
   },
   {
-    title: 'a snapshot in two places',
+    title: 'a snapshot with two locations',
     kind: 'Snapshot',
     spec: { clusterName: 'a', backups: { volumeClaim: CLAIM, s3: BUCKET } },
     refusedBy: 'P2 OnePlace',

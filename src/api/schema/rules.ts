@@ -1,41 +1,41 @@
 /**
- * Rules that a schema cannot say, each written twice side by side: as CEL for the API server and as a
- * function for local mode and the reconcile. rule-samples.ts holds objects on which both must agree.
+ * Defines validation rules that a schema cannot express. Each rule is written twice: as CEL for the API server, and as
+ * a function for local mode and the operator. rule-samples.ts has objects on which both must agree.
  *
- * Invariants: the CEL sees the object with the CRD's defaults only, so it must expect every field
- * without one to be absent; the function sees the parsed value. A transition rule (`oldSelf`) stands on
- * `spec`, so that removing the field does not escape it.
+ * Invariants: the CEL sees only the CRD's defaults, so it must handle the absence of every field without one; the
+ * function sees the parsed value. A transition rule (`oldSelf`) is attached to `spec`, so that removing the field does
+ * not bypass it.
  */
 import type { ObjectMeta } from '#api/object.ts';
 
 export interface Rule<Self> {
-  /** Short and stable: N1, S1, … as in the reference of the kinds. */
+  /** A short, stable ID, such as N1 or S1. */
   readonly id: string;
   /** CamelCase, for conditions and tests. */
   readonly name: string;
   readonly cel: string;
   readonly message: string;
-  /** The field blamed, as a path below the object that the rule stands on. */
+  /** The field that the error names, relative to the object that the rule is attached to. */
   readonly field: string;
-  /** What breaks the rule may be a secret: errors do not repeat it. */
+  /** The invalid value may be a secret, so errors must not include it. */
   readonly isSecret?: true;
   /**
-   * Judged when an object is written, and not again by the operator: what it forbids the API server refuses
-   * anyway, as a part of another object, and an object that was there before the rule must go on.
+   * The rule is checked only when an object is written, not again by the operator. The API server rejects such values
+   * anyway when they are copied into another object, and an object that predates the rule must keep working.
    */
   readonly onlyWhenWritten?: true;
-  /** Does `self` pass? A rule without `old` compares nothing. */
+  /** Returns whether `self` is valid. It always returns true for a transition rule. */
   readonly check: (self: Self) => boolean;
-  /** Only for transition rules: may `old` become `self`? */
+  /** Returns whether the change from `old` to `self` is allowed. Set only for transition rules. */
   readonly checkTransition?: (self: Self, old: Self) => boolean;
 }
 
-/** A rule that judges one state. */
+/** Declares a rule that validates a single version of an object. */
 export function rule<Self>(definition: Omit<Rule<Self>, 'checkTransition'>): Rule<Self> {
   return definition;
 }
 
-/** A rule that judges a change. */
+/** Declares a rule that validates a change. */
 export function transition<Self>(
   definition: Omit<Rule<Self>, 'check' | 'checkTransition'> & {
     readonly check: (self: Self, old: Self) => boolean;
@@ -45,8 +45,8 @@ export function transition<Self>(
 }
 
 /**
- * CEL for the string below `path`, '' when unset. Written with has(), not with optionals, because these hide the
- * maximum length from the API server's estimate of the cost.
+ * Returns CEL for the string at `fields` below `path`, or '' if it is unset. It uses has() because optionals hide the
+ * maximum length from the API server's cost estimate.
  */
 export function orEmpty(path: string, fields: readonly string[]): string {
   const steps = fields.map((_, at) => [path, ...fields.slice(0, at + 1)].join('.'));
@@ -54,7 +54,7 @@ export function orEmpty(path: string, fields: readonly string[]): string {
   return `(${given} ? ${steps.at(-1)} : '')`;
 }
 
-/** What rules at the root of an object see. */
+/** The part of an object that root-level rules can access. */
 export interface Named {
   readonly metadata: Pick<ObjectMeta, 'name'>;
 }
@@ -62,7 +62,7 @@ export interface Named {
 const NAME_PATTERN = '^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$';
 const NAME = new RegExp(NAME_PATTERN);
 
-/** May an object of ours have this name? It becomes part of names limited to 63 characters. */
+/** Returns whether `name` is a valid resource name. It becomes part of names that are limited to 63 characters. */
 export function isName(name: string): boolean {
   return NAME.test(name) && !name.includes('--');
 }
@@ -75,8 +75,8 @@ export function nameRule(id: string): Rule<Named> {
     field: 'metadata.name',
     cel: `self.metadata.name.matches('${NAME_PATTERN}') && !self.metadata.name.contains('--')`,
     message:
-      'the name must be 1 to 40 characters, lower-case letters, digits and single hyphens, ' +
-      'begin with a letter and end with a letter or digit',
+      'the name must be 1 to 40 lower-case letters, digits and single hyphens, ' +
+      'start with a letter and end with a letter or digit',
     check: (self) => isName(self.metadata.name),
   });
 }

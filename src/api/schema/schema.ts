@@ -1,14 +1,14 @@
 /**
- * A small language in which each field of the kinds is declared once. From a declaration follow its
- * TypeScript type ({@link ValueOf}), the OpenAPI schema of the CRD (openapi.ts) and the parser for
- * use without an API server (parse.ts), so the three cannot drift apart.
+ * Provides the functions that declare the fields of the custom resources. One declaration yields the TypeScript type
+ * ({@link ValueOf}), the OpenAPI schema of the CRD (openapi.ts) and the offline parser (parse.ts), so the three cannot
+ * diverge.
  *
- * Invariants: every string, list and map has a maximum (the API server bounds the cost of CEL rules by
- * them); every field has a description; a default that is empty ('', {}, []) stays out of the CRD,
- * because there absent, null and empty mean the same: unset.
+ * Invariants: every string, list and map has a maximum size, which the API server uses to bound the cost of CEL rules.
+ * Every field has a description. An empty default ('', {}, []) is omitted from the CRD, because absent, null and empty
+ * all mean unset.
  */
 
-/** Must it be given, may it be absent from the parsed value, or is it filled in? */
+/** Whether a field is required, may be absent from the parsed value, or has a default. */
 export type Presence = 'required' | 'optional' | 'defaulted';
 
 export type Schema =
@@ -24,7 +24,7 @@ export interface StringSchema {
   readonly type: 'string';
   readonly minLength?: number;
   readonly maxLength: number;
-  /** Means the same as an RE2 (Go) and as a JavaScript regular expression. */
+  /** Must have the same meaning as an RE2 (Go) and as a JavaScript regular expression. */
   readonly pattern?: string;
   readonly values?: readonly string[];
   readonly format?: 'date-time';
@@ -41,7 +41,7 @@ export interface ListSchema {
   readonly item: Node;
   readonly maxItems: number;
   readonly listType: 'atomic' | 'set' | 'map';
-  /** Only with `map`: the field of an item that names it. */
+  /** For the list type `map`: the field that identifies an item. */
   readonly mapKey?: string;
 }
 
@@ -97,7 +97,7 @@ export function choice<const V extends string>(
   return { schema: { type: 'string', maxLength, values }, description, presence: 'optional' };
 }
 
-/** A whole number within [minimum, maximum]. */
+/** An integer within [minimum, maximum]. */
 export function integer(
   description: string,
   limits: Omit<NumberSchema, 'type'>,
@@ -122,7 +122,7 @@ export function quantity(description: string): Node<string, 'optional'> {
   return { schema: { type: 'quantity' }, description, presence: 'optional' };
 }
 
-/** A list that is replaced whole. */
+/** An atomic list, which server-side apply replaces as a whole. */
 export function list<T>(
   description: string,
   item: Node<T>,
@@ -132,7 +132,7 @@ export function list<T>(
   return { schema, description, presence: 'optional' };
 }
 
-/** A list without repetitions, in any order. */
+/** An unordered list without duplicates. */
 export function set<T extends string>(
   description: string,
   item: Node<T>,
@@ -169,12 +169,12 @@ export function object<const F extends Fields>(
   return { schema: { type: 'object', fields }, description, presence: 'optional' };
 }
 
-/** The field must be given. */
+/** Makes the field required. */
 export function required<T>(node: Node<T>): Node<T, 'required'> {
   return { ...node, presence: 'required' };
 }
 
-/** The field has `fallback` when it is not given. */
+/** Makes the field default to `fallback`. */
 export function defaulted<T extends string | number | boolean>(
   node: Node<T>,
   fallback: NoInfer<T>,
@@ -182,7 +182,7 @@ export function defaulted<T extends string | number | boolean>(
   return { ...node, presence: 'defaulted', fallback };
 }
 
-/** An absent list, map or object means the empty one; the defaults of its fields apply. */
+/** Makes a list, map or object default to empty. The defaults of an object's fields apply. */
 export function present<T extends object>(node: Node<T>): Node<T, 'defaulted'> {
   return { ...node, presence: 'defaulted', fallback: node.schema.type === 'list' ? [] : {} };
 }

@@ -1,24 +1,24 @@
-/** What an alert is, for who is woken by it: the rule for Prometheus, and the page that says what to do. */
+/** Declares the type of an alert: its Prometheus rule and its runbook. */
 
 export interface Alert {
-  /** Begins with `Holdfast`; also the title of its chapter in docs/ALERTS.md. */
+  /** Starts with `Holdfast`. It is also the heading of the alert's section in docs/ALERTS.md. */
   readonly name: string;
-  /** critical: clients feel it, or will within hours. warning: it can wait for the morning. */
+  /** `critical`: clients are affected now or within hours. `warning`: the alert can wait for working hours. */
   readonly severity: 'critical' | 'warning';
-  /** Prometheus' duration: how long it has to be so. */
+  /** How long the expression must be true before the alert fires, as a Prometheus duration. */
   readonly for: string;
-  /** PromQL. What it gives has the labels that the texts name, and none that change with a restart. */
+  /** PromQL. The result must have the labels that the texts use, and no label that changes with a restart. */
   readonly expression: string;
-  /** One line, which says what is wrong with what. A template of Prometheus. */
+  /** One line that names the object and the fault, as a Prometheus template. */
   readonly summary: string;
-  /** What that means for clients, and what to do first. A template, too. */
+  /** The impact on clients and the first step to take, as a Prometheus template. */
   readonly description: string;
   readonly runbook: Runbook;
-  /** It tells of the operator that is installed with the rule, and needs that one's metrics. */
+  /** The alert is about the operator of the same Helm release, and requires that operator's metrics. */
   readonly ofOperator?: true;
 }
 
-/** Paragraphs and lists of Markdown. */
+/** The sections of a runbook, in Markdown. */
 export interface Runbook {
   readonly means: string;
   readonly look: readonly string[];

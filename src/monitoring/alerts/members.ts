@@ -1,16 +1,16 @@
 /**
- * Alerts about shards and their members.
+ * Defines the alerts about shards and their members.
  *
- * They go by shard or member, whatever pods and addresses these have at the time. What is not there at present (a
- * cluster that is suspended or deleted, a shard that is not formed yet) raises none, and neither does what nobody
- * writes to.
+ * Alerts are grouped by shard or member, independent of pods and addresses. No alert fires for a suspended or deleted
+ * cluster, for a shard that is not formed yet, or because a cluster is idle.
  *
- * A range keeps an expression true for its length after the cause is gone. So that `for` does not run out on that
- * alone, an alert with ranges either needs one of at most half its `for`, or fires at once.
+ * A range selector keeps an expression true for the length of the range after the cause is gone. To keep that from
+ * satisfying `for` by itself, an alert with ranges either requires one range of at most half its `for`, or fires
+ * immediately.
  */
 import type { Alert } from './alert.ts';
 
-/** `cluster`: some collect the metrics of several Kubernetes clusters, and tell them apart by this label. */
+/** `cluster` distinguishes Kubernetes clusters if one Prometheus collects metrics from several. */
 const SHARD = 'cluster, namespace, memorycluster, shard';
 const MEMBER = `${SHARD}, member`;
 
@@ -23,9 +23,9 @@ const SHARD_NAME =
 const MEMBER_NAME = '{{ $labels.member }} in {{ $labels.namespace }}';
 
 const SEE_PODS =
-  '`kubectl get pods -o wide -l holdfast.dev/cluster=<cluster>`: which members do not run, and on which nodes?';
+  'Run `kubectl get pods -o wide -l holdfast.dev/cluster=<cluster>` to find the members that are not running, and their nodes.';
 const SEE_CONDITIONS =
-  '`kubectl describe memorycluster <cluster>`: the conditions `Stalled` and `MembersReachable` say what is in the way, and [CONDITIONS.md](CONDITIONS.md) what helps.';
+  'Run `kubectl describe memorycluster <cluster>` and read the `Stalled` and `MembersReachable` conditions. [CONDITIONS.md](CONDITIONS.md) lists the remedies.';
 
 const serving = `holdfast_role{role="primary"} * ignoring (role) holdfast_lease_valid`;
 const voters = `max by (${SHARD}) (holdfast_voters)`;
@@ -36,14 +36,15 @@ const limit = `max by (${SHARD}) (holdfast_maxmemory_bytes)`;
 const restarts = (range: string): string =>
   `sum by (${MEMBER}) (changes(process_start_time_seconds{memorycluster!=""}[${range}]))`;
 
-// What is gone in 4 hours shrinks by 6 % in a quarter of an hour. A third of that counts as going on; it is read off
-// the extremes, which snapshots and expiry do not disturb as they do a slope.
+// Free space that runs out in 4 hours shrinks by 6% in 15 minutes. A third of that rate counts as still filling. The
+// rate is computed from the extremes, because snapshots and expiry would distort a slope.
 const diskStillFills = `min by (${MEMBER}) (min_over_time(${room}[15m])) < 0.98 * min by (${MEMBER}) (min_over_time(${room}[15m] offset 15m))`;
 const memoryStillFills = `${limit} - max by (${SHARD}) (max_over_time(${used}[15m])) < 0.98 * (${limit} - max by (${SHARD}) (max_over_time(${used}[15m] offset 15m)))`;
 
-// A snapshot is due after 64 MiB of entries, or half the memory: by amount, never by age. No metric has that, and
-// the bytes of the log may be many times as much, since each sync adds up to 600 of header and padding. So it is
-// bounded from below: by the bytes without those, and for small writes by the 32 bytes that each entry counts at least.
+// A snapshot is due after 64 MiB of entries or half the used memory; age never triggers one. No metric reports the
+// entry bytes, and the log can be many times larger, because each sync adds up to 600 bytes of header and padding. The
+// alert therefore uses two lower bounds: the log bytes without that overhead and, for small writes, the minimum of 32
+// bytes that each entry counts.
 const snapshotIndex = (offset = ''): string =>
   `max by (${MEMBER}) (holdfast_snapshot_index${offset})`;
 const unpadded = (range: string): string =>
@@ -63,23 +64,23 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   or max by (${SHARD}) (holdfast_operator_memorycluster_shard_serving)
 ) == 0`,
     summary: `${SHARD_NAME} has no primary`,
-    description: `Reads and writes of its keys fail. The shard chooses a primary by itself as soon as a majority of its members run. See which ones do not: ${PODS}`,
+    description: `Reads and writes on this shard fail. It elects a primary automatically when a majority of its members are running. Find the members that are down: ${PODS}`,
     runbook: {
       means:
-        'No member of the shard serves clients. It needs a majority of its members, and one of them must hold data. Nothing that was acknowledged is lost, but for the last second with `durability: async`.',
+        'No member of the shard serves clients. The shard needs a majority of its members, including one data member. No acknowledged write is lost, except for the last second with `durability: async`.',
       look: [
         SEE_PODS,
         SEE_CONDITIONS,
-        '`kubectl logs <pod> --tail=50` of a member that runs: does it miss the others, or is it still reading its data?',
+        'Run `kubectl logs <pod> --tail=50` on a running member to see whether it cannot reach its peers or is still loading its data.',
       ],
       act: [
-        'Nodes that are gone: bring them back, or make room elsewhere for pods that wait.',
-        'Pods that run and do not reach each other: look for a network policy that was changed, or a partition between zones.',
-        'All pods run, and one logs that it reads its data: wait. That takes some minutes for 10 GB.',
-        '**Do not delete volumes (PVCs).** With a majority of them the data is gone.',
+        'If nodes are down, restore them or add capacity for the pending pods.',
+        'If running pods cannot reach each other, check for a changed network policy or a partition between zones.',
+        'If all pods are running and one is loading its data, wait. Loading 10 GB takes a few minutes.',
+        '**Do not delete volumes (PVCs).** Deleting a majority of them loses the data.',
       ],
       leave:
-        'If clients are served all the same, Prometheus does not reach the primary: see `up` of its pod.',
+        'If clients are still served, Prometheus cannot reach the primary. Check the `up` metric of its pod.',
     },
   },
   {
@@ -88,18 +89,18 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '15m',
     expression: `${inTouch} < ${voters}
 and ${inTouch} <= floor(${voters} / 2) + 1`,
-    summary: `${SHARD_NAME} stops when it loses one more member`,
-    description: `{{ $value }} members are left, just the majority that writes need. Clients feel nothing yet. See which one is missing, and why: ${PODS}`,
+    summary: `${SHARD_NAME} cannot tolerate another member failure`,
+    description: `Only {{ $value }} members are reachable, the minimum that writes need. Clients are not affected yet. Find the missing member: ${PODS}`,
     runbook: {
       means:
-        'A member of the shard has been missing for a quarter of an hour. Without another one there is no majority, and the shard serves nobody (`HoldfastNoPrimary`).',
+        'A member of the shard has been unreachable for 15 minutes. If another member fails, the shard loses its majority and stops serving (`HoldfastNoPrimary`).',
       look: [SEE_PODS, SEE_CONDITIONS],
       act: [
-        'A pod that waits (`Pending`): give it what the scheduler misses, as `kubectl describe pod` says.',
-        'A pod whose node is gone for good: half an hour after `kubectl get nodes` does not list that any more, the member gets a new volume by itself. To have it at once, delete the pod, and its claim if the volume was on that node.',
-        'Until then drain no node and restart no member of this cluster.',
+        'If a pod is `Pending`, run `kubectl describe pod` and provide what the scheduler reports as missing.',
+        'If a node is permanently lost, the member gets a new volume automatically 30 minutes after the node disappears from `kubectl get nodes`. To skip the wait, delete the pod, and also its claim if the volume was on that node.',
+        'Until the member is back, do not drain nodes or restart members of this cluster.',
       ],
-      leave: 'While a member fetches its data anew the alert goes on; it ends by itself.',
+      leave: 'While a replaced member is catching up. The alert resolves when it has caught up.',
     },
   },
   {
@@ -107,24 +108,24 @@ and ${inTouch} <= floor(${voters} / 2) + 1`,
     severity: 'critical',
     for: '5m',
     expression: `sum by (${SHARD}, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[2m])) > 0`,
-    summary: `${SHARD_NAME} refuses writes`,
+    summary: `${SHARD_NAME} is rejecting writes`,
     description:
-      'Clients get {{ $labels.code }}, while reads and deletes go on. OOM: the memory is full (holdfast_database_memory_usage_percentage near 100), or the disks are (holdfast_log_room_bytes near 0). NOREPLICAS: no majority of the disks has taken a write for a second.',
+      'Writes fail with {{ $labels.code }}; reads and deletes still work. OOM: the memory is full (holdfast_database_memory_usage_percentage near 100) or the disks are full (holdfast_log_room_bytes near 0). NOREPLICAS: no write has reached a majority of the disks for one second.',
     runbook: {
       means:
-        'Commands that need memory are answered with an error, so data of your programs is not stored. That has gone on for more than three minutes, without a pause of two.',
+        'Commands that need memory fail, so your applications cannot store data. The errors have continued for more than three minutes without a two-minute break.',
       look: [
-        '`holdfast_database_memory_usage_percentage` near 100: the memory is full.',
-        '`holdfast_log_room_bytes` near 0: the disks are full. The primary and a majority of the members need room.',
-        'Clients get `NOREPLICAS`: with `durability: async`, nothing has been committed for a second. See `HoldfastMajorityAtRisk`, and how long the disks take (`holdfast_log_sync_duration_seconds`).',
+        'If `holdfast_database_memory_usage_percentage` is near 100, the memory is full.',
+        'If `holdfast_log_room_bytes` is near 0, the disks are full. The primary and a majority of the members need free space.',
+        'If clients get `NOREPLICAS` with `durability: async`, nothing was committed for one second. See `HoldfastMajorityAtRisk`, and check the disk latency (`holdfast_log_sync_duration_seconds`).',
       ],
       act: [
-        'Memory: delete keys, or raise `resources` or `nodeType` of the cluster. For a cache set `maxmemory-policy`, so that old keys make room.',
-        'Disk: raise `storage.size`, if the StorageClass can expand volumes.',
-        'More shards (`numShards`) share out both, but moving slots takes a while.',
+        'If the memory is full, delete keys or raise `resources` or `nodeType`. For a cache, set `maxmemory-policy` to evict old keys.',
+        'If the disks are full, raise `storage.size`, provided that the StorageClass can expand volumes.',
+        'More shards (`numShards`) add both memory and disk space, but slot migration takes time.',
       ],
       leave:
-        'Never: it ends within two minutes when writes are taken again, or when nobody tries any more.',
+        'Never. The alert resolves within two minutes after writes succeed again or clients stop writing.',
     },
   },
   {
@@ -137,23 +138,23 @@ and ${inTouch} <= floor(${voters} / 2) + 1`,
   and ${diskStillFills}
 )
 or min by (${MEMBER}) (${room} and holdfast_log_disk_size_bytes > 0) == 0`,
-    summary: `The disk of ${MEMBER_NAME} is full within 4 hours`,
+    summary: `The disk of ${MEMBER_NAME} will be full within 4 hours`,
     description:
-      '{{ $value | humanize1024 }}B are left until it takes no writes, less than ever in the last day. When a majority of the shard is that short, writes are refused. Raise spec.storage.size of {{ $labels.memorycluster }} if its StorageClass can expand volumes.',
+      '{{ $value | humanize1024 }}B remain for writes, the lowest value in the last day. Writes are rejected when a majority of the shard runs out of space. Raise spec.storage.size of {{ $labels.memorycluster }} if its StorageClass can expand volumes.',
     runbook: {
       means:
-        'The volume fills at a pace that leaves nothing in 4 hours, or is full already. It holds two images of the memory, and the log since the older one. So room comes and goes; the alert looks only at what has never been as little within a day.',
+        'The volume is full, or will be full in 4 hours at the current rate. It stores two snapshots of the memory and the log since the older one, so free space normally rises and falls. The alert considers only free space below the minimum of the last day.',
       look: [
-        '`holdfast_log_size_bytes` grows without end: no snapshot is made. The log of the member says why (`kubectl logs <pod> | grep snapshot`).',
-        '`holdfast_memory_used_bytes` grows: the images grow with it. See the condition `StorageFits`.',
-        'Neither: something else writes to the disk.',
+        'If `holdfast_log_size_bytes` keeps growing, the member is not creating snapshots. Run `kubectl logs <pod> | grep snapshot` for the reason.',
+        'If `holdfast_memory_used_bytes` is growing, the snapshots grow with it. Check the `StorageFits` condition.',
+        'If neither is growing, another process is writing to the disk.',
       ],
       act: [
-        'Raise `storage.size` (and `transactionLog.storage.size`, where it is set): volumes are expanded while members run, if the StorageClass can do that.',
-        'If not, delete keys. The disk gets its room back with the next two snapshots.',
+        'Raise `storage.size` (and `transactionLog.storage.size`, if set). If the StorageClass supports expansion, the volumes grow while the members are running.',
+        'Otherwise, delete keys. The space is freed after the next two snapshots.',
       ],
       leave:
-        'A large import that will end before: the alert ends within a quarter of an hour after it.',
+        'During a large import that will finish before the disk is full. The alert resolves within 15 minutes after the import.',
     },
   },
   {
@@ -167,22 +168,23 @@ or min by (${MEMBER}) (${room} and holdfast_log_disk_size_bytes > 0) == 0`,
   or max by (${SHARD}) (${used}) > 0.97 * ${limit}
 )
 and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
-    summary: `The memory of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} is full within 4 hours`,
+    summary: `The memory of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} will be full within 4 hours`,
     description:
-      '{{ $value | humanize1024 }}B are taken by keys and values, more than ever in the last day. When it is full, writes are refused. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or delete keys.',
+      'Keys and values use {{ $value | humanize1024 }}B, the highest value in the last day. Writes are rejected when the memory is full. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or delete keys.',
     runbook: {
       means:
-        'Keys and values grow at a pace that reaches `maxmemory` in 4 hours, or are nearly there. The `maxmemory-policy` is `noeviction`: nothing is deleted to make room, and writes will be refused.',
+        'Keys and values are close to `maxmemory`, or will reach it in 4 hours at the current rate. The `maxmemory-policy` is `noeviction`, so no keys are evicted and writes will be rejected.',
       look: [
-        '`holdfast_keys` and `holdfast_keys_with_expiry`: are there more keys, and should they expire?',
-        '`redis-cli --bigkeys`: is it one key that grows, such as a list that nobody reads any more?',
+        'Check `holdfast_keys` and `holdfast_keys_with_expiry` for a growing number of keys that should expire.',
+        'Run `redis-cli --bigkeys` to find a single growing key, such as a list that has no consumer.',
       ],
       act: [
-        'Raise `resources` or `nodeType`: members are restarted one by one with more.',
-        'More shards (`numShards`), where keys are spread over slots.',
-        'For a cache set `maxmemory-policy` in `parameters`.',
+        'Raise `resources` or `nodeType`. The members restart one by one with more memory.',
+        'Add shards (`numShards`) if the keys are spread across slots.',
+        'For a cache, set `maxmemory-policy` in `parameters`.',
       ],
-      leave: 'An import that will end before: the alert ends within a quarter of an hour after it.',
+      leave:
+        'During an import that will finish before the memory is full. The alert resolves within 15 minutes after the import.',
     },
   },
   {
@@ -195,31 +197,31 @@ and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
   or ${twiceDue('1d', `32 * ${entries('1d')}`)}
 )
 and sum by (${MEMBER}) (${entries('30m')}) > 0`,
-    summary: `${MEMBER_NAME} gets no new snapshot while its log grows`,
+    summary: `${MEMBER_NAME} is not creating snapshots while its log grows`,
     description:
-      'At least {{ $value | humanize1024 }}B were logged since its last one. Nothing is lost, but its disk fills and its next start takes longer. See why: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot',
+      'At least {{ $value | humanize1024 }}B were logged since its last snapshot. No data is lost, but its disk is filling and its next start will take longer. Find the reason: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot',
     runbook: {
       means:
-        'A member drops old log only when it has new snapshots on its own disk; these are not backups. One is due after 64 MiB of log, or half the memory in use if that is more; fast writers put it off by some seconds. This member has logged twice that within an hour or a day, got none, and is still written to.',
+        'A member deletes old log entries only after it has newer snapshot files on its own disk. These files are not backups. A snapshot is due after 64 MiB of log or half the used memory, whichever is larger; a high write rate delays it by a few seconds. This member logged twice that amount within an hour or a day without a snapshot, and it is still receiving writes.',
       look: [
-        '`kubectl logs <pod> | grep snapshot`: `snapshot discarded` has the reason.',
-        '`holdfast_snapshot_index` of the other members: if it stands still on all, look at the primary, which says when snapshots are made.',
-        '`holdfast_log_disk_free_bytes` below `holdfast_snapshot_size_bytes`: there may be no room for the next file.',
+        'Run `kubectl logs <pod> | grep snapshot`. The line `snapshot discarded` includes the reason.',
+        'Check `holdfast_snapshot_index` on the other members. If it is constant on all of them, check the primary, which schedules the snapshots.',
+        'If `holdfast_log_disk_free_bytes` is below `holdfast_snapshot_size_bytes`, the next file may not fit on the disk.',
       ],
       act: [
-        'No room: raise `storage.size` (and `transactionLog.storage.size`, where it is set).',
-        'All members: have the primary hand over, `kubectl holdfast failover <cluster> 0001` with the name of the shard.',
-        'One member: `kubectl holdfast restart <cluster> <member>`. If its disk fails, `kubectl holdfast rebuild <cluster> <member>`.',
+        'If the disk is too small, raise `storage.size` (and `transactionLog.storage.size`, if set).',
+        'If all members are affected, switch the primary with `kubectl holdfast failover <cluster> 0001`, using the name of the shard.',
+        'If one member is affected, run `kubectl holdfast restart <cluster> <member>`. If its disk is failing, run `kubectl holdfast rebuild <cluster> <member>`.',
       ],
       leave:
-        'A member that was away for long and has caught up: it waits for the next snapshot of its shard. The alert ends with that, or half an hour after the last write.',
+        'If the member has just caught up after a long outage and is waiting for the next snapshot of its shard. The alert resolves with that snapshot, or 30 minutes after the last write.',
     },
   },
   {
     name: 'HoldfastMemberUnstable',
     severity: 'warning',
     for: '1m',
-    // between two starts a member tells nothing, so there it is enough that its shard exists
+    // A member exports no metrics between restarts, so the restart case requires only that its shard exists.
     expression: `(
   ${restarts('1h')} > 4
   and ${restarts('15m')} > 0
@@ -229,23 +231,23 @@ or (
   count by (${MEMBER}) (count by (${MEMBER}, member_id) (last_over_time(holdfast_info{member_id!=""}[1d]))) > 2
   and on (${MEMBER}) holdfast_info
 )`,
-    summary: `${MEMBER_NAME} is restarted or replaced again and again`,
+    summary: `${MEMBER_NAME} is restarted or replaced repeatedly`,
     description:
-      'It ran anew more than 4 times within an hour, or lost its disk twice within a day. The shard serves without it, with less to fall back on. Why it ended: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 --previous --tail=20',
+      'It restarted more than 4 times in an hour, or lost its disk twice in a day. The shard keeps serving with less redundancy. Find out why it exited: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 --previous --tail=20',
     runbook: {
       means:
-        'A member that starts again and again is no help to its shard. One that loses its disk each time has to fetch all data anew.',
+        'A member that restarts repeatedly adds no redundancy to its shard. A member that loses its disk must copy all data again.',
       look: [
-        '`kubectl describe pod <member>-0`: `OOMKilled` means that the memory limit is too low for what else runs in the pod.',
-        '`kubectl logs <member>-0 --previous`: the last line says why it ended.',
-        'A new disk each time: the volume is on a node that is replaced, or somebody deletes the claims.',
+        'Run `kubectl describe pod <member>-0`. `OOMKilled` means that the memory limit is too low for everything that runs in the pod.',
+        'Run `kubectl logs <member>-0 --previous`. The last line shows why the member exited.',
+        'If the member gets a new disk each time, its volume is on a node that is being replaced, or its claims are being deleted.',
       ],
       act: [
-        'Do what the last line of its log says. A disk that fails wants another volume: delete claim and pod, and the operator makes a new member.',
-        'If members do it since an upgrade, set `image` of the clusters that still run to the version of before. Members do not go back ([UPGRADING.md](UPGRADING.md)).',
+        'Fix the error in the last log line. If the disk is failing, delete the claim and the pod; the operator creates a new member.',
+        'If the restarts began with an upgrade, set `image` to the previous version on the clusters that are not upgraded yet. Members cannot be downgraded ([UPGRADING.md](UPGRADING.md)).',
       ],
       leave:
-        'While you restart members by hand. It ends a quarter of an hour after the last restart, or a day after the first of the two disks was lost.',
+        'While you restart members manually. The alert resolves 15 minutes after the last restart, or one day after the first of the two disks was lost.',
     },
   },
   {
@@ -253,7 +255,7 @@ or (
     severity: 'warning',
     for: '1m',
     expression: `max by (${MEMBER}) (holdfast_snapshot_mismatches_total) > 0`,
-    summary: `${MEMBER_NAME} has other data than its primary`,
+    summary: `The data of ${MEMBER_NAME} differs from its primary`,
     description:
       'Its digest differed from the digest of the primary at the same log entry. It reloads the data from a snapshot of the primary by itself. If HoldfastApplyConflict is not firing, suspect faulty memory on its node.',
     runbook: {
@@ -299,21 +301,21 @@ or (
     severity: 'warning',
     for: '1h',
     expression: `min by (cluster, namespace, memorycluster, listener) (holdfast_tls_not_after_timestamp_seconds > 0) - time() < 7 * 86400`,
-    summary: `A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} ends in {{ $value | humanizeDuration }}`,
-    description: `Then nobody can connect to the listener {{ $labels.listener }} any more: client is for your programs, peer for the links between members. It should have been renewed long ago. See what the condition TLSReady says: ${DESCRIBE}`,
+    summary: `A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} expires in {{ $value | humanizeDuration }}`,
+    description: `After it expires, connections to the {{ $labels.listener }} listener fail (client: your applications; peer: other members). Its renewal is overdue. Check the TLSReady condition: ${DESCRIBE}`,
     runbook: {
       means:
-        'The operator renews its certificates when half of their time is over, and members take new ones without a restart. One that ends in a week was not renewed.',
+        'The operator renews its certificates halfway through their lifetime, and members load them without a restart. A certificate that expires within a week was not renewed.',
       look: [
-        '`kubectl describe memorycluster <cluster>`: what does `TLSReady` say?',
-        'With `tls.secretName` the certificate is yours: see who renews that Secret, such as cert-manager.',
-        'Does the operator run (`HoldfastOperatorDown`)?',
+        'Run `kubectl describe memorycluster <cluster>` and read the `TLSReady` condition.',
+        'If `tls.secretName` is set, the operator does not renew the certificate. Check the tool that does, such as cert-manager.',
+        'Check that the operator is running (`HoldfastOperatorDown`).',
       ],
       act: [
-        'Renew the Secret of `tls.secretName`. Members read it within a minute or two.',
-        'Else get the operator to run, and see its log for the name of the cluster.',
+        'If `tls.secretName` is set, renew that Secret. Members load it within a minute or two.',
+        'Otherwise, make sure that the operator is running, and search its log for the name of the cluster.',
       ],
-      leave: 'If the cluster is deleted before.',
+      leave: 'If the cluster will be deleted before the certificate expires.',
     },
   },
 ];

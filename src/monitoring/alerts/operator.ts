@@ -1,7 +1,7 @@
-/** Alerts about the operator, and what only it knows. */
+/** Defines the alerts that are based on the operator's metrics. */
 import type { Alert } from './alert.ts';
 
-/** Where the chart puts the namespace of its release. */
+/** A placeholder that the chart replaces with the release namespace. */
 export const RELEASE_NAMESPACE = 'RELEASE_NAMESPACE';
 
 const isLeader = `holdfast_operator_is_leader{namespace="${RELEASE_NAMESPACE}"}`;
@@ -13,21 +13,22 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     for: '1h',
     expression:
       'max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0',
-    summary: 'Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} fail',
+    summary: 'Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing',
     description:
-      'The last automatic snapshot failed, cannot be read back, or is more than two days old. The cluster serves, but its newest good backup gets older. The condition BackupHealthy says why: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
+      'The last automatic snapshot failed, did not pass verification, or is more than two days old. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
     runbook: {
       means:
-        'If the cluster were lost now, you would go back to an older backup. `holdfast_operator_memorycluster_backup_timestamp_seconds` says to which.',
+        'If the cluster were lost now, you would have to restore an older backup. `holdfast_operator_memorycluster_backup_timestamp_seconds` shows the time of that backup.',
       look: [
-        '`kubectl describe memorycluster <cluster>`: `BackupHealthy` has the reason.',
-        '`kubectl describe snapshot <name>`: of the one that failed, with the words of the store.',
+        'Run `kubectl describe memorycluster <cluster>` and read the `BackupHealthy` condition.',
+        'Run `kubectl describe snapshot <name>` on the failed Snapshot to see the error from the object store.',
       ],
       act: [
-        'Mostly the keys of the bucket have ended, or it is full: put that right.',
-        'Make a Snapshot by hand to see that it works again ([BACKUP.md](BACKUP.md)). The alert ends with the next automatic one that succeeds.',
+        'Fix the error. The usual causes are expired credentials and a full bucket.',
+        'Create a Snapshot manually to confirm the fix ([BACKUP.md](BACKUP.md)). The alert resolves after the next successful automatic snapshot.',
       ],
-      leave: 'If the data can be had elsewhere; then set `snapshotRetentionLimit` to 0.',
+      leave:
+        'If you can recreate the data from another source. In that case, set `snapshotRetentionLimit` to 0.',
     },
   },
   {
@@ -35,20 +36,20 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     severity: 'warning',
     for: '15m',
     expression: `(max by (namespace) (${isLeader}) or 0 * absent(${isLeader})) == 0`,
-    summary: 'The operator of Holdfast in {{ $labels.namespace }} does not work',
+    summary: 'The Holdfast operator in {{ $labels.namespace }} is down',
     description:
-      'Clusters serve on, and choose new primaries by themselves. But no member is replaced, no certificate renewed and no backup made. See its pods: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=holdfast-operator',
+      'Clusters keep serving and fail over automatically, but no members are replaced, no certificates are renewed and no backups are created. Check its pods: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=holdfast-operator',
     runbook: {
-      means: 'No replica of the operator leads, or Prometheus does not reach the one that does.',
+      means: 'No operator replica is the leader, or Prometheus cannot reach the leader.',
       look: [
-        '`kubectl get pods -l app.kubernetes.io/name=holdfast-operator` in its namespace, and the log of one.',
-        'If they run and one logs that it leads: is the ServiceMonitor found by your Prometheus?',
+        'Run `kubectl get pods -l app.kubernetes.io/name=holdfast-operator` in the namespace of the operator, and read the log of one pod.',
+        'If the pods are running and one logs `elected`, check that your Prometheus selects the ServiceMonitor.',
       ],
       act: [
-        'Do what the log says. Without rights, or without an API server that answers, it waits and tries again.',
-        'Install the chart again if it was removed: it takes the clusters over.',
+        'Fix the error in the log. If permissions are missing or the API server is unreachable, the operator keeps retrying.',
+        'If the chart was uninstalled, install it again. The operator resumes managing the existing clusters.',
       ],
-      leave: 'For some hours, if all members run and no certificate is about to end.',
+      leave: 'For a few hours, if all members are running and no certificate is about to expire.',
     },
     ofOperator: true,
   },
