@@ -30,7 +30,7 @@ import { StreamGroups } from './types/stream/groups.ts';
 import { Streams } from './types/stream/api.ts';
 import { Strings } from './types/string/api.ts';
 import type { Walk } from './transfer/snapshot-scan.ts';
-import { type ChangeFollower, Watches } from './watches.ts';
+import { type ChangeListener, Watches } from './watches.ts';
 
 /** Keys that one command evicts: a fraction of a millisecond. What it leaves, the next commands and slices evict. */
 const MOST_EVICTED = 200;
@@ -114,9 +114,13 @@ export class KeyspaceCore {
     this.store.notesHazards = value;
   }
 
-  /** Who is told of every change of any key, until null is given. */
-  followChanges(follower: ChangeFollower | null): void {
-    this.watches.follow(follower);
+  /** Reports every key change to the listener until it is removed. */
+  addChangeListener(listener: ChangeListener): void {
+    this.watches.addChangeListener(listener);
+  }
+
+  removeChangeListener(listener: ChangeListener): void {
+    this.watches.removeChangeListener(listener);
   }
 
   /** Libraries of functions. */

@@ -4,6 +4,7 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
 import type { WatchToken } from './keyspace.ts';
 import { Driver } from './testing/driver.ts';
+import { type ChangeListener, Watches } from './watches.ts';
 
 const SLOT = slotOfKey(fromLatin1('k'), 0, 1);
 
@@ -113,4 +114,46 @@ test('a key past its time that is removed for that, or with others, has not chan
     replica.keyspace.apply(set, 0, set.length);
     expect(replica.keyspace.modifiedSince(there)).toBe(true);
   }
+});
+
+/** Collects the changed keys; `*` stands for all keys. */
+function collector(): ChangeListener & { readonly keys: string[] } {
+  const keys: string[] = [];
+  return { keys, changed: (key) => void keys.push(key), allChanged: () => void keys.push('*') };
+}
+
+test('two change listeners each receive every change until they are removed', () => {
+  const driver = new Driver('primary');
+  const { keyspace } = driver;
+  const [first, second] = [collector(), collector()];
+  keyspace.addChangeListener(first);
+  driver.set('a', '1');
+  keyspace.addChangeListener(second);
+  keyspace.addChangeListener(second);
+  driver.hashSet('b', 'field', '1');
+  driver.delete('a');
+  keyspace.flushAll();
+  keyspace.removeChangeListener(first);
+  driver.set('c', '1');
+  keyspace.removeChangeListener(second);
+  driver.set('d', '1');
+  expect(first.keys).toEqual(['a', 'b', 'a', '*']);
+  expect(second.keys).toEqual(['b', 'a', '*', 'c']);
+});
+
+test('a change listener that removes itself does not hide the change from the next one', () => {
+  const watches = new Watches();
+  const once: ChangeListener = {
+    changed: () => watches.removeChangeListener(once),
+    allChanged() {},
+  };
+  const next = collector();
+  watches.addChangeListener(once);
+  watches.addChangeListener(next);
+  watches.written(fromLatin1('k'));
+  expect(next.keys).toEqual(['k']);
+  expect(watches.hears(1)).toBe(true);
+  watches.removeChangeListener(next);
+  watches.removeChangeListener(next);
+  expect(watches.hears(1)).toBe(false);
 });

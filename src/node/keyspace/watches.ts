@@ -32,11 +32,14 @@ interface Heard {
   hasChanged: boolean;
 }
 
-/** Hears of all keys (client-side caches). */
-export interface ChangeFollower {
-  /** The key, one character a byte, has been made, changed or removed. */
+/**
+ * Receives every key change, for example to invalidate client-side caches. The methods are called in the middle of a
+ * change, so they must not read or change the keyspace.
+ */
+export interface ChangeListener {
+  /** The key was created, changed or removed. Its stored name is given with one character for each byte. */
   changed(key: string): void;
-  /** Any key may be another than it was. */
+  /** Any key may have changed. */
   allChanged(): void;
 }
 
@@ -52,17 +55,28 @@ export class Watches {
   /** Awaited keys that have changed, in that order; from #firstChanged on. */
   #changed: Heard[] = [];
   #firstChanged = 0;
-  #follower: ChangeFollower | null = null;
+  /** Replaced, never modified, so that a listener may be added or removed during a notification. */
+  #changeListeners: readonly ChangeListener[] = [];
   #isMarked = false;
   /** Of keys that have changed since the mark: how often they had before. */
   readonly #before = new Map<Heard, { readonly writes: number; readonly removals: number }>();
 
-  /** Whoever is given hears of every change, until null is. */
-  follow(follower: ChangeFollower | null): void {
-    const more = (follower === null ? 0 : 1) - (this.#follower === null ? 0 : 1);
-    for (let group = 0; group < GROUPS; group++) this.#groups[group] += more;
-    this.#listeners += more;
-    this.#follower = follower;
+  /** Listeners are notified in the order in which they were added. Adding one twice has no effect. */
+  addChangeListener(listener: ChangeListener): void {
+    if (this.#changeListeners.includes(listener)) return;
+    this.#setChangeListeners([...this.#changeListeners, listener]);
+  }
+
+  removeChangeListener(listener: ChangeListener): void {
+    this.#setChangeListeners(this.#changeListeners.filter((other) => other !== listener));
+  }
+
+  /** A change listener counts in every group, so {@link hears} needs no separate test for it. */
+  #setChangeListeners(listeners: readonly ChangeListener[]): void {
+    const added = listeners.length - this.#changeListeners.length;
+    for (let group = 0; group < GROUPS; group++) this.#groups[group] += added;
+    this.#listeners += added;
+    this.#changeListeners = listeners;
   }
 
   /** Somebody may listen to a key with this hash. */
@@ -132,7 +146,7 @@ export class Watches {
   /** The key bytes[start, end) has been made or changed. */
   written(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
-    this.#follower?.changed(key);
+    this.#notifyChanged(key);
     const heard = this.#heard.get(key);
     if (heard === undefined) return;
     if (this.#isMarked) this.#keep(heard);
@@ -143,7 +157,7 @@ export class Watches {
   /** The key bytes[start, end) is there no more. */
   removed(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const key = latin1(bytes, start, end);
-    this.#follower?.changed(key);
+    this.#notifyChanged(key);
     const heard = this.#heard.get(key);
     if (heard === undefined) return;
     if (this.#isMarked) this.#keep(heard);
@@ -153,7 +167,7 @@ export class Watches {
 
   /** Many keys have gone or come back; those that somebody listens to are told of one by one. */
   manyChanged(): void {
-    this.#follower?.allChanged();
+    for (const listener of this.#changeListeners) listener.allChanged();
   }
 
   /** The keys in these tables are others than they were, or somebody else's. */
@@ -204,6 +218,11 @@ export class Watches {
       heard.writes = writes;
       heard.removals = removals;
     }
+  }
+
+  #notifyChanged(key: string): void {
+    const listeners = this.#changeListeners;
+    for (let i = 0; i < listeners.length; i++) listeners[i].changed(key);
   }
 
   #keep(heard: Heard): void {

@@ -16,7 +16,7 @@ import type { TrackingMode, TrackingState } from '#node/commands/connection/trac
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { ownNameOf } from '#node/keyspace/databases.ts';
-import type { ChangeFollower } from '#node/keyspace/watches.ts';
+import type { ChangeListener } from '#node/keyspace/watches.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import type { SessionHost } from '#node/session/host.ts';
@@ -60,7 +60,7 @@ interface Prefix {
 const keyPositions = new KeyPositions();
 const message = new ReplyWriter();
 
-export class Caches implements ChangeFollower {
+export class Caches implements ChangeListener {
   readonly keys = new TrackedKeys();
   readonly #host: SessionHost;
   readonly #sessions = new Set<Session>();
@@ -91,7 +91,7 @@ export class Caches implements ChangeFollower {
       this.leave(session);
       return;
     }
-    if (this.#sessions.size === 0) this.#host.keyspace.followChanges(this);
+    if (this.#sessions.size === 0) this.#host.keyspace.addChangeListener(this);
     this.#sessions.add(session);
     session.tracking = new Tracking(mode, keyPatternsOf(session));
     for (const prefix of mode.prefixes ?? []) {
@@ -117,7 +117,7 @@ export class Caches implements ChangeFollower {
     }
     if (this.#sessions.size > 0) return;
     this.keys.clear();
-    this.#host.keyspace.followChanges(null);
+    this.#host.keyspace.removeChangeListener(this);
   }
 
   /**
@@ -145,7 +145,7 @@ export class Caches implements ChangeFollower {
     if (!session.transaction.open && entry.container?.name !== 'client') tracking.caching = false;
   }
 
-  // ChangeFollower: called in the middle of a change, when the keyspace must be left alone.
+  // ChangeListener: called in the middle of a change, when the keyspace must be left alone.
 
   changed(storedName: string): void {
     const { runner, sessions } = this.#host;
