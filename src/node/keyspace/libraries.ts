@@ -10,8 +10,7 @@ import { ByteReader, ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { ContentDigest, type DigestWords, LIBRARY } from './digest/content-digest.ts';
-import { EFFECT } from './effects/effects.ts';
-import type { Store } from './store.ts';
+import { EFFECT, type EffectWriter } from './effects/effects.ts';
 
 export interface Library {
   /** Letters, digits and underscores. */
@@ -69,15 +68,23 @@ export function digestOfLibraries(libraries: LibraryMap): DigestWords {
   return content.sum;
 }
 
+/** The part of the store that records changes of libraries. */
+interface LibraryStore {
+  readonly recorder: EffectWriter;
+  readonly recording: boolean;
+  readonly openBatch: number;
+  awaitedBatch: number;
+}
+
 export class Libraries {
-  readonly #store: Store;
+  readonly #store: LibraryStore;
   #all = NO_LIBRARIES;
   #bytes = 0;
   #digest: DigestWords | null = null;
   /** For each batch in flight that has changed them: what they were before. */
   #before: { readonly batch: number; readonly all: LibraryMap }[] = [];
 
-  constructor(store: Store) {
+  constructor(store: LibraryStore) {
     this.#store = store;
   }
 

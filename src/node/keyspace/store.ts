@@ -15,24 +15,25 @@ import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { Table } from '#node/data/table.ts';
-import { AccessTimes } from './memory/access-times.ts';
 import { AdmittedKeys } from './admitted-keys.ts';
-import { Conflicts } from './effects/conflicts.ts';
 import { Digest } from './digest/digest.ts';
-import { Discards } from './memory/lazy-free.ts';
-import { letGoFirst } from './memory/flush.ts';
+import { Conflicts } from './effects/conflicts.ts';
 import { EFFECT, EffectWriter } from './effects/effects.ts';
-import { defaultLimits } from './encodings.ts';
 import { Hazards } from './effects/hazards.ts';
+import { UndoLog } from './effects/undo-log.ts';
+import { defaultLimits } from './encodings.ts';
 import { type KeyEvent, KeyEvents } from './key-events.ts';
-import { LargeValues } from './transfer/large-values.ts';
 import { Libraries, NO_LIBRARIES } from './libraries.ts';
+import { AccessTimes } from './memory/access-times.ts';
+import { letGoFirst } from './memory/dropped-expiry.ts';
+import { Discards } from './memory/lazy-free.ts';
+import { MemoryUse } from './memory/memory-use.ts';
 import { LookAhead } from './prefetch.ts';
 import {
   type CollectionType,
   ENCODING_SHIFT,
-  EPOCH_SHIFT,
   ENCODING_TIMED,
+  EPOCH_SHIFT,
   FIELD_TIME_AT,
   HEADER_BYTES,
   KEY_TIME_AT,
@@ -43,13 +44,12 @@ import {
   type ValueType,
 } from './record.ts';
 import { Records } from './records.ts';
-import { MemoryUse } from './memory/memory-use.ts';
-import { RecordReader } from './transfer/record-reader.ts';
 import { SlotIndex } from './slot-index.ts';
-import { DECLARATIONS } from './types/declarations.ts';
-import { UndoLog } from './effects/undo-log.ts';
-import { Values } from './values.ts';
+import { LargeValues } from './transfer/large-values.ts';
+import { RecordReader } from './transfer/record-reader.ts';
 import { Walk } from './transfer/snapshot-scan.ts';
+import { DECLARATIONS } from './types/declarations.ts';
+import { Values } from './values.ts';
 import type { Watches } from './watches.ts';
 
 /** Keys up to this length that are not there are remembered for a command. */
@@ -71,7 +71,7 @@ export class Store {
   watches: Watches;
   readonly events = new KeyEvents();
   /** The large values that the running walk is handing out. */
-  readonly large = new LargeValues(this);
+  readonly large: LargeValues = new LargeValues(this);
   readonly discards: Discards;
   readonly undo: UndoLog;
   readonly ahead: LookAhead;

@@ -5,10 +5,12 @@
  * Invariant: of two unfinished passes over a slot only the later one goes on.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
-import { ContentDigest } from './content-digest.ts';
+import type { Table } from '#node/data/table.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { SlotIndex } from '#node/keyspace/slot-index.ts';
+import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import { ContentDigest } from './content-digest.ts';
 import { type ValueDigest, VISIT_BYTES } from './value-digest.ts';
 
 /** Records that are looked for at a time. */
@@ -18,8 +20,28 @@ const PACKED_BYTES = 2048;
 /** The digest of a value that has cost less is not worth its memory. */
 const KEPT_FROM_BYTES = 256 * 1024;
 
+/** Keeps the results of a pass; implemented by `Digest`. */
+interface DigestCache {
+  beginSlot(slot: number): boolean;
+  endSlot(slot: number, content: ContentDigest): void;
+  ofValue(slot: number, hash: number, name: string): ValueDigest;
+  forgetValue(slot: number, hash: number): void;
+}
+
+/** The part of the store that a digest pass uses. */
+export interface DigestPassStore {
+  readonly table: Table;
+  readonly index: SlotIndex;
+  readonly reader: RecordReader;
+  readonly digest: DigestCache;
+  /** Slot and hash of the key located last. */
+  readonly slot: number;
+  readonly hash: number;
+  locateUnchecked(bytes: Uint8Array, start: number, end: number): number;
+}
+
 export class DigestPass {
-  readonly #store: Store;
+  readonly #store: DigestPassStore;
   readonly #last: number;
   #slot: number;
   #isBegun = false;
@@ -31,7 +53,7 @@ export class DigestPass {
   readonly #content = new ContentDigest();
   #leftBytes = 0;
 
-  constructor(store: Store, first: number, last: number) {
+  constructor(store: DigestPassStore, first: number, last: number) {
     this.#store = store;
     this.#slot = first;
     this.#last = last;

@@ -8,10 +8,9 @@
  * Invariants: a slot without a mark has the digest that is kept for it; nothing is kept of a value that has changed.
  */
 import { TABLE_COUNT } from '#node/keyspace/databases.ts';
-import { ContentDigest, digestText } from './content-digest.ts';
-import { DigestPass } from './digest-pass.ts';
-import type { Store } from '#node/keyspace/store.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import { ContentDigest, digestText, type DigestWords } from './content-digest.ts';
+import { DigestPass, type DigestPassStore } from './digest-pass.ts';
 import { ValueDigest } from './value-digest.ts';
 
 const WORDS = 4;
@@ -19,17 +18,22 @@ const CHANGED = 1;
 /** A pass is at it; whoever changes it meanwhile puts {@link CHANGED} in the place of that. */
 const UNDER_WAY = 2;
 
+/** The part of the store that the digest uses. */
+interface DigestStore extends DigestPassStore {
+  readonly libraries: { readonly digest: DigestWords };
+}
+
 export class Digest {
   /** 0 for each slot that was digested since it has changed. */
   readonly #dirty = new Uint8Array(TABLE_COUNT);
-  readonly #store: Store;
+  readonly #store: DigestStore;
   readonly #slots = new Int32Array(TABLE_COUNT * WORDS);
   readonly #total = new Int32Array(WORDS);
   readonly #content = new ContentDigest();
   /** By slot, and by the hash of the key. */
   readonly #values = new Map<number, Map<number, ValueDigest>>();
 
-  constructor(store: Store) {
+  constructor(store: DigestStore) {
     this.#store = store;
   }
 

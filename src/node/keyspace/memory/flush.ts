@@ -2,14 +2,13 @@
  * FLUSHALL, FLUSHDB and slot drops: what goes is put aside as it is, in a step that does not depend on how much it is,
  * and freed in slices; or put back, when the change is undone. A walk goes on over what it has not passed of it.
  */
-import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { endOfTables, firstTableOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
+import type { DroppedPart } from '#node/keyspace/effects/undo-log.ts';
 import { SlotIndex, TABLE_ROOT_BYTES } from '#node/keyspace/slot-index.ts';
 import type { Store } from '#node/keyspace/store.ts';
-import type { DroppedPart } from '#node/keyspace/effects/undo-log.ts';
 
 const NO_KEYS = new Int32Array(TABLE_COUNT);
 
@@ -267,22 +266,6 @@ export function undrop(store: Store): void {
   store.forget();
   store.watches.manyChanged();
   tellWatches(store, first, first + length, true);
-}
-
-/** The first record of the heap, whose key was located last, is of a table that was put aside: it leaves the heap. */
-export function letGoFirst(store: Store, key: ByteRange): void {
-  const { table, undo, slot, hash } = store;
-  const { heap } = store.index;
-  const record = heap.recordAt(0);
-  const timeMs = heap.timeAt(0);
-  heap.remove(0);
-  for (const { first, root, counts, due } of undo.parts) {
-    if (slot < first || slot >= first + counts.length) continue;
-    const tableRoot = root + (slot - first) * (TABLE_ROOT_BYTES / 8);
-    if (table.find(tableRoot, key.bytes, key.start, key.end, hash) !== record) continue;
-    due.push({ record, timeMs });
-    return;
-  }
 }
 
 /** Keeps the part until it is committed, or lets it be freed. */

@@ -4,8 +4,12 @@
  * What is deleted or replaced counts as free at once, though its blocks stay in use until its batch is committed, a
  * walk has passed it, and the slices that free have come to it. How much that is of a large collection is estimated.
  */
+import type { Arena } from '#node/data/arena.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { Records } from '#node/keyspace/records.ts';
+import type { SlotIndex } from '#node/keyspace/slot-index.ts';
+import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
+import type { Discards } from './lazy-free.ts';
 
 /** Share of the index: a slot of eight bytes in tables that are 40 to 80 % full. */
 const INDEX_BYTES = 13;
@@ -30,14 +34,27 @@ export function mostHeldBytes(limitBytes: number): number {
   return limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
 }
 
+/** The parts of the store that hold memory. */
+interface MemoryStore {
+  readonly arena: Arena;
+  readonly records: Records;
+  readonly reader: RecordReader;
+  readonly index: SlotIndex;
+  readonly beside: SlotIndex | null;
+  readonly libraries: { readonly bytes: number };
+  readonly discards: Pick<Discards, 'deadBytes' | 'freeSlice'>;
+  readonly undo: { readonly deadBytes: number };
+  readonly large: { readonly deadBytes: number };
+}
+
 export class MemoryUse {
-  readonly #store: Store;
+  readonly #store: MemoryStore;
   /** What an empty index takes. */
   readonly #emptyBytes: number;
   /** What is counted in the arena and belongs to no key, less what keys aside take outside of it. */
   #baseBytes: number;
 
-  constructor(store: Store) {
+  constructor(store: MemoryStore) {
     this.#store = store;
     this.#emptyBytes = store.arena.usedBytes;
     this.#baseBytes = this.#emptyBytes;

@@ -14,26 +14,35 @@
  * by the root of its collection, or by its record if it is a string, which is not freed, nor moved unnoticed, before.
  */
 import { invariant } from '#base/invariant.ts';
-import { MarkedValue, type OpenValue } from './open-value.ts';
-import { TYPE_STRING } from '#node/keyspace/record.ts';
-import type { RecordReader } from './record-reader.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import { type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';
+import type { Records } from '#node/keyspace/records.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { OpenList } from '#node/keyspace/types/list/declaration.ts';
 import { OpenStream } from '#node/keyspace/types/stream/declaration.ts';
 import { OpenString } from '#node/keyspace/types/string/declaration.ts';
+import { MarkedValue, type OpenValue, type ValueSource } from './open-value.ts';
+import type { RecordReader } from './record-reader.ts';
 import type { WalkVisitor } from './scan-visitor.ts';
+
+/** The part of the store that reads and frees large values. */
+interface LargeValueStore extends ValueSource {
+  readonly records: Records;
+  readonly discards: {
+    releaseBlock(record: number): void;
+    releaseCollection(type: CollectionType, root: number): void;
+  };
+}
 
 export class LargeValues {
   /** Whether there are any: what changes a value asks this first. */
   any = false;
-  readonly #store: Store;
+  readonly #store: LargeValueStore;
   readonly #values = new Map<number, OpenValue>();
   /** Null when the walk was abandoned. */
   #visitor: WalkVisitor | null = null;
   #opened = 0;
 
-  constructor(store: Store) {
+  constructor(store: LargeValueStore) {
     this.#store = store;
   }
 

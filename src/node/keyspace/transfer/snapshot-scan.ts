@@ -8,14 +8,16 @@
  * modulo 8: an abandoned walk leaves records that bear older numbers, and the next that is finished puts all right;
  * before a seventh in a row is abandoned the walk goes on to its end in silence.
  */
-import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { BYTES_PER_UNIT } from './open-value.ts';
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import type { Table } from '#node/data/table.ts';
+import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { EPOCH_MASK, EPOCH_SHIFT, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { SlotIndex } from '#node/keyspace/slot-index.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { LargeValues } from './large-values.ts';
+import { BYTES_PER_UNIT } from './open-value.ts';
+import type { RecordReader } from './record-reader.ts';
 import type { WalkVisitor } from './scan-visitor.ts';
 
 /** A number may be reused when no record can bear it any more. */
@@ -27,6 +29,20 @@ const FIRST_COST = 8;
 /** What a small collection costs. */
 const COLLECTION_COST = 4;
 
+/** The part of the store that the point-in-time scan uses. */
+interface ScanStore {
+  readonly arena: Arena;
+  readonly table: Table;
+  readonly reader: RecordReader;
+  readonly index: SlotIndex;
+  readonly beside: SlotIndex | null;
+  readonly large: LargeValues;
+  readonly discards: { walking: boolean };
+  /** Slot and hash of the key located last. */
+  readonly slot: number;
+  readonly hash: number;
+}
+
 export class Walk {
   active = false;
   /** What records that the walk need not see bear. */
@@ -35,7 +51,7 @@ export class Walk {
   begun = 0;
   /** The last, of those counted, that has handed out everything; others were abandoned. */
   completed = 0;
-  readonly #store: Store;
+  readonly #store: ScanStore;
   /** Null when it was abandoned, and goes on to its end in silence. */
   #visitor: WalkVisitor | null = null;
   #index: SlotIndex | null = null;
@@ -56,7 +72,7 @@ export class Walk {
     this.beforeChange(record);
   };
 
-  constructor(store: Store) {
+  constructor(store: ScanStore) {
     this.#store = store;
   }
 

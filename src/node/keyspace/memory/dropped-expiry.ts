@@ -1,0 +1,31 @@
+/** Expiry of keys whose table was dropped. The drop may still be undone, so their expiry times are kept with it. */
+import type { ByteRange } from '#base/byte-range.ts';
+import type { Table } from '#node/data/table.ts';
+import type { UndoLog } from '#node/keyspace/effects/undo-log.ts';
+import { type SlotIndex, TABLE_ROOT_BYTES } from '#node/keyspace/slot-index.ts';
+
+/** The part of the store that finds a record in the dropped tables. */
+interface DroppedTables {
+  readonly table: Table;
+  readonly index: SlotIndex;
+  readonly undo: Pick<UndoLog, 'parts'>;
+  /** Slot and hash of the key located last. */
+  readonly slot: number;
+  readonly hash: number;
+}
+
+/** The first record of the heap, whose key was located last, is of a table that was put aside: it leaves the heap. */
+export function letGoFirst(store: DroppedTables, key: ByteRange): void {
+  const { table, undo, slot, hash } = store;
+  const { heap } = store.index;
+  const record = heap.recordAt(0);
+  const timeMs = heap.timeAt(0);
+  heap.remove(0);
+  for (const { first, root, counts, due } of undo.parts) {
+    if (slot < first || slot >= first + counts.length) continue;
+    const tableRoot = root + (slot - first) * (TABLE_ROOT_BYTES / 8);
+    if (table.find(tableRoot, key.bytes, key.start, key.end, hash) !== record) continue;
+    due.push({ record, timeMs });
+    return;
+  }
+}
