@@ -1,49 +1,35 @@
-/**
- * Every test that needs no Kubernetes: beside the code in src, and under test except test/e2e. First those that only
- * compute: as many at once as there are processors, in processes that have loaded most of what the next one needs. Then
- * those that start programs, one after another, each in a process of its own.
- */
+/** The tests that need no Kubernetes. Each group in test/tiers/groups.ts is one project. */
 import { configDefaults, defineConfig } from 'vitest/config';
+import { LOCAL_GROUPS } from './test/tiers/groups.ts';
+import { TierReporter } from './test/tiers/reporter.ts';
 
-const WITH_PROGRAMS = [
-  'test/**/*.test.ts',
-  'bench/**/*.test.ts',
-  'src/cli/**/*.test.ts',
-  'src/local/**/*.test.ts',
-];
+const WORKERS = {
+  shared: { maxWorkers: '100%', isolate: false },
+  // CI prepares the Kubernetes cluster at the same time, so these tests may get only part of a CPU.
+  parallel: { maxWorkers: '100%', testTimeout: 300_000 },
+  serial: { fileParallelism: false },
+};
 
 export default defineConfig({
   test: {
     globalSetup: ['test/built-programs.ts'],
-    // Node reads the sources by itself, as it does for users: what computes takes half the time that Vite's way takes.
+    reporters: [...configDefaults.reporters, new TierReporter()],
+    // Node loads the sources itself, as it does for users. CPU-bound tests take twice as long with Vite's loader.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     pool: 'forks',
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    // only what never comes costs so much; without it a slow machine has a second
+    // The default of one second is too short for a slow machine. Only a failing poll waits this long.
     expect: { poll: { timeout: 30_000 } },
-    projects: [
-      {
-        extends: true,
-        test: {
-          name: 'code',
-          include: ['src/**/*.test.ts', 'tools/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ...WITH_PROGRAMS],
-          isolate: false,
-          maxWorkers: '100%',
-          sequence: { groupOrder: 0 },
-        },
+    projects: LOCAL_GROUPS.map(({ name, include, exclude, phase, workers }) => ({
+      extends: true,
+      test: {
+        name,
+        include: [...include],
+        exclude: [...configDefaults.exclude, ...exclude],
+        sequence: { groupOrder: phase },
+        ...WORKERS[workers],
       },
-      {
-        extends: true,
-        test: {
-          name: 'programs',
-          include: WITH_PROGRAMS,
-          exclude: [...configDefaults.exclude, 'test/e2e/**'],
-          fileParallelism: false,
-          sequence: { groupOrder: 1 },
-        },
-      },
-    ],
+    })),
   },
 });

@@ -1,6 +1,6 @@
 /**
- * Before a run that starts members, some hundred in a whole one: builds the programs, as the image has them, since they
- * start in a third of the time of the sources. A run that names only files of src goes without.
+ * Builds the programs before a run that starts members. Built programs, which the image also contains, start in a third
+ * of the time of the sources. A run that names only files in `src` skips the build.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,13 +10,13 @@ import { buildsInto } from '../rolldown.config.ts';
 const ROOT = join(import.meta.dirname, '..');
 
 export async function setup(): Promise<(() => void) | undefined> {
-  // once for all projects
+  // Vitest calls this function once for each project.
   if (process.env['HOLDFAST_PROGRAMS'] !== undefined) return undefined;
   const named = process.argv.filter((word) => /^(src|test|bench)\b/.test(word));
   if (named.length > 0 && named.every((word) => word.startsWith('src'))) return undefined;
   const caches = join(ROOT, 'node_modules', '.cache');
   mkdirSync(caches, { recursive: true });
-  // of this run alone: another one may have other sources
+  // Each run has its own folder, because a concurrent run may have other sources.
   const folder = mkdtempSync(join(caches, 'test-'));
   cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
   const programs = join(folder, 'dist');

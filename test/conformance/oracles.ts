@@ -1,20 +1,20 @@
 /**
- * The servers whose replies ours are compared with. Of each one version is taken, whose differences from Redis 7.2
- * are known (`differences.ts`); any other server of that name on PATH is passed over.
+ * Finds the servers whose replies the conformance tests compare with Holdfast's. Only one version of each is accepted,
+ * because `differences.ts` lists how that version differs from Redis 7.2. Other versions on PATH are ignored.
  */
 import { spawnSync } from 'node:child_process';
 import { delimiter, join } from 'node:path';
 
-/** Redis 7.0 and, where it is installed, Valkey 8.0: what both do 7.2 does, too. */
+/** Redis 7.0 and Valkey 8.0. Behavior that both share is also that of Redis 7.2. */
 export type OracleName = 'redis-server' | 'valkey-server';
 
-/** How `--version` begins; `bin/setup` installs a redis-server of which this is true. */
+/** The required prefix of the output of `--version`. `bin/setup` checks the same prefixes. */
 const VERSIONS: Readonly<Record<OracleName, string>> = {
   'redis-server': 'Redis server v=7.0.',
   'valkey-server': 'Valkey server v=8.0.',
 };
 
-/** The first program in the folders of `path` that is this oracle; null when none is. */
+/** Returns the first program in the folders of `path` that has the oracle's version, or null. */
 export function findOracle(name: OracleName, path = process.env['PATH'] ?? ''): string | null {
   const isOracle = (program: string): boolean =>
     String(spawnSync(program, ['--version']).stdout).startsWith(VERSIONS[name]);
@@ -31,7 +31,7 @@ const PROGRAMS: Readonly<Record<OracleName, string | null>> = {
   'valkey-server': findOracle('valkey-server'),
 };
 
-/** The oracles to compare with. Redis is never left out: without it the tests fail. */
+/** The oracles to compare with. Valkey is optional outside CI; without Redis the tests fail. */
 export const ORACLES = (['redis-server', 'valkey-server'] as const).filter(
   (name) => name === 'redis-server' || PROGRAMS[name] !== null,
 );
@@ -40,5 +40,5 @@ export const ORACLES = (['redis-server', 'valkey-server'] as const).filter(
 export function oracleProgram(name: OracleName): string {
   const program = PROGRAMS[name];
   if (program !== null) return program;
-  throw new Error(`no ${name} on PATH says "${VERSIONS[name]}…"; sh bin/setup --test installs one`);
+  throw new Error(`no ${name} on PATH reports "${VERSIONS[name]}…"; run sh bin/setup --test`);
 }

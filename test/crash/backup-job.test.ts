@@ -22,7 +22,7 @@ import { run } from '#backup/job/run-task.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { BACKUP_MAIN } from '#local/programs.ts';
 
-/** A few in `npm test`; `CRASH_ROUNDS=30` for the real thing. */
+/** A few by default; set `CRASH_ROUNDS=30` for a thorough run. */
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);
 const KEYS = 200;
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { freeze } from './freeze.ts';
 import { describeVerdict } from './trial.ts';
 
-/** A few in `npm test`; `CRASH_ROUNDS=50` for the real thing. */
+/** A few by default; set `CRASH_ROUNDS=50` for a thorough run. */
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 

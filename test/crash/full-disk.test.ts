@@ -3,7 +3,7 @@ import { fillDisks } from './full-disk.ts';
 import { whyNoSmallDisks } from './small-disk.ts';
 import { describeVerdict } from './trial.ts';
 
-/** One of each kind in `npm test`; `CRASH_ROUNDS=50` for the real thing. */
+/** One of each kind by default; set `CRASH_ROUNDS=50` for a thorough run. */
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 4);
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 

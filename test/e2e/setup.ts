@@ -2,11 +2,11 @@
  * Once for all files: builds and loads the images, installs the chart in a namespace of its own. Afterwards the chart
  * is removed, unless E2E_KEEP is set. The chart's CRDs stay, as they do for users.
  */
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { buildImages } from './build-images.ts';
 import { driver } from './choose-driver.ts';
 import { unprotect } from './cluster.ts';
-import { clientsImage, holdfastImage, makeClientsFolder, PROJECT_FOLDER } from './images.ts';
+import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { useOwnKubeconfig } from './kubeconfig.ts';
 import { kubectl, run } from './shell.ts';
 
@@ -18,14 +18,7 @@ export async function setup(): Promise<() => Promise<void>> {
   await useOwnKubeconfig(cluster);
   const image = holdfastImage();
   console.log(`e2e: on ${cluster.name} with ${image}`);
-  if (process.env['E2E_IMAGE'] === undefined) {
-    await cluster.buildAndLoadImage(image, PROJECT_FOLDER);
-  }
-  if (process.env['E2E_CLIENTS_IMAGE'] === undefined) {
-    const folder = makeClientsFolder();
-    await cluster.buildAndLoadImage(clientsImage(), folder);
-    rmSync(folder, { recursive: true });
-  }
+  await buildImages(cluster);
   await cluster.heal();
   await refuseOtherOperators();
   // First the operator, which removes the finalizers of whatever earlier runs left.

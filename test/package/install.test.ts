@@ -76,7 +76,9 @@ test('it has what its users need, and no tests', () => {
   expect([...tops].sort()).toEqual(
     ['LICENSE', 'README.md', 'bin', 'crds', 'dist', 'docs', 'examples', 'package.json'].sort(),
   );
-  expect(packed.files.filter(({ path }) => /test|bench/i.test(path))).toEqual([]);
+  // Manual pages may be about tests or benchmarks.
+  const files = packed.files.filter(({ path }) => !/^docs\/.*\.md$/.test(path));
+  expect(files.filter(({ path }) => /test|bench/i.test(path))).toEqual([]);
 });
 
 test('as a tarball and from a Git repository, it runs a cluster from the folder of a project', {

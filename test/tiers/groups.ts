@@ -1,0 +1,80 @@
+/**
+ * Assigns every test file to one group, and every group to a tier (docs/internals/test-tiers.md). Each group is a
+ * Vitest project named `TIER:GROUP`. test/tidy/tiers.test.ts fails if a file is in no group or in two, or if a pattern
+ * matches no file.
+ */
+
+export interface Group {
+  readonly name: `${'quick' | 'system' | 'e2e'}:${string}`;
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+}
+
+export interface LocalGroup extends Group {
+  /** Phases run in ascending order. The groups of one phase share the workers. */
+  readonly phase: number;
+  /** `shared`: one worker per CPU, reused across files. `parallel`: a new process per file. `serial`: one at a time. */
+  readonly workers: 'shared' | 'parallel' | 'serial';
+}
+
+function testsIn(...folders: string[]): string[] {
+  return folders.map((folder) => `${folder}/**/*.test.ts`);
+}
+
+/** The folders of `src` whose tests start real clusters. */
+const SOURCES_WITH_CLUSTERS = testsIn('src/cli', 'src/local');
+/** Unit tests that take too long for the quick tier. */
+const SLOW_UNIT_TESTS = 'src/**/*.slow.test.ts';
+/** Evaluates the alert rules with promtool, in simulated time. */
+const ALERT_RULES = 'test/metrics/alerts.test.ts';
+
+/** The groups that need no Kubernetes. */
+export const LOCAL_GROUPS: readonly LocalGroup[] = [
+  {
+    name: 'quick:unit',
+    phase: 1,
+    workers: 'shared',
+    include: testsIn('src', 'tools'),
+    exclude: [...SOURCES_WITH_CLUSTERS, SLOW_UNIT_TESTS],
+  },
+  {
+    name: 'quick:smoke',
+    phase: 2,
+    workers: 'serial',
+    include: testsIn('test/smoke', 'test/tidy'),
+    exclude: [],
+  },
+  {
+    // These tests depend on real time (elections, leases, expiry) or measure the process, so they run alone.
+    name: 'system:serial',
+    phase: 3,
+    workers: 'serial',
+    include: [
+      ...SOURCES_WITH_CLUSTERS,
+      ...testsIn('bench', 'test/allocations', 'test/conformance', 'test/crash', 'test/docs'),
+      ...testsIn('test/metrics', 'test/released', 'test/wire'),
+    ],
+    exclude: [ALERT_RULES],
+  },
+  {
+    // Vitest starts the groups of a phase in alphabetical order, so the longest file, the installation, starts first.
+    name: 'system:parallel-install',
+    phase: 4,
+    workers: 'parallel',
+    include: testsIn('test/package'),
+    exclude: [],
+  },
+  {
+    name: 'system:parallel-logic',
+    phase: 4,
+    workers: 'parallel',
+    include: [SLOW_UNIT_TESTS, ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
+    exclude: [],
+  },
+];
+
+export const E2E_GROUP: Group = {
+  name: 'e2e:kubernetes',
+  include: testsIn('test/e2e'),
+  exclude: [],
+};

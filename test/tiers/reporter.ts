@@ -1,0 +1,58 @@
+/**
+ * A Vitest reporter that ends a run with its slowest files, its skipped tests and the tiers that it left out. If
+ * `HOLDFAST_TEST_RESULTS` names a file, the reporter also writes the results there, for `.ci/summary.ts`.
+ */
+import { writeFileSync } from 'node:fs';
+import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
+import { type FileResult, namesOf, section, slowestFiles } from './results.ts';
+
+const OTHER_TIERS = [
+  'npm run test:system  slow unit tests, simulator, fuzzers, conformance, crashes, client libraries',
+  'npm run e2e          the operator on Kubernetes',
+];
+
+export class TierReporter implements Reporter {
+  #isQuickTier = false;
+  #isFilteredByName = false;
+
+  onInit({ config }: Vitest): void {
+    this.#isQuickTier = config.project.includes('quick:*');
+    this.#isFilteredByName = config.testNamePattern !== undefined;
+  }
+
+  onTestRunEnd(modules: readonly TestModule[]): void {
+    const files = modules.map(resultOf);
+    const path = process.env['HOLDFAST_TEST_RESULTS'];
+    if (path !== undefined) writeFileSync(path, JSON.stringify(files));
+    // Vitest reports the tests that `-t` leaves out as skipped.
+    const skipped = this.#isFilteredByName ? [] : namesOf(files, 'skipped');
+    const lines = [
+      ...(files.length > 1 ? slowestFiles(files) : []),
+      ...section('Skipped tests (docs/internals/test-tiers.md lists what they need)', skipped),
+      ...section('Not part of this tier', this.#isQuickTier ? OTHER_TIERS : []),
+    ];
+    if (lines.length > 0) process.stdout.write(`${lines.join('\n').trimStart()}\n\n`);
+  }
+}
+
+function resultOf(module: TestModule): FileResult {
+  const { collectDuration, duration } = module.diagnostic();
+  const suites = [module, ...module.children.allSuites()];
+  const errors = suites.flatMap((suite) => suite.errors());
+  return {
+    path: module.relativeModuleId,
+    durationMs: collectDuration + duration,
+    passed: [...module.children.allTests('passed')].length,
+    failed: [
+      ...errors.map(({ message }) => `outside a test: ${message.split('\n')[0]}`),
+      ...[...module.children.allTests('failed')].map(nameOf),
+    ],
+    skipped: [...module.children.allTests('skipped')].map(nameOf),
+  };
+}
+
+function nameOf(test: TestCase): string {
+  const result = test.result();
+  const reason = result.state === 'skipped' ? result.note : undefined;
+  return reason === undefined ? test.fullName : `${test.fullName} (${reason})`;
+}
