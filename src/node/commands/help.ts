@@ -1,19 +1,19 @@
-/** The HELP subcommand of container commands, in the shape that Redis gives it. */
+/** Builds the HELP subcommand of a container command, with the same reply format as Redis. */
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { AclCategory, CommandGroup, CommandSpec } from './spec.ts';
 
-/** What {@link helpOf} needs to know of the container. */
+/** The properties of the container that {@link helpOf} needs. */
 export interface HelpOptions {
-  /** Lower case. */
+  /** The container's name in lowercase. */
   readonly container: string;
   readonly group: CommandGroup;
   readonly since: string;
   readonly categories: readonly AclCategory[];
-  /** A line for each subcommand and, four spaces in, lines about it. */
+  /** One line for each subcommand, followed by description lines indented by four spaces. */
   readonly lines: readonly string[];
 }
 
-/** The HELP subcommand. */
+/** Creates the spec of a container's HELP subcommand. */
 export function helpOf({ container, group, since, categories, lines }: HelpOptions): CommandSpec {
   const name = container.toUpperCase();
   return {
@@ -21,7 +21,7 @@ export function helpOf({ container, group, since, categories, lines }: HelpOptio
     arity: 2,
     group,
     since,
-    summary: 'What the subcommands are for.',
+    summary: 'Returns a short description of each subcommand.',
     complexity: 'O(1)',
     flags: ['loading', 'stale'],
     categories,
@@ -31,11 +31,11 @@ export function helpOf({ container, group, since, categories, lines }: HelpOptio
   };
 }
 
-/** The reply of HELP; the container's name in upper case. */
+/** Writes the HELP reply. `name` is the container's name in uppercase. */
 export function writeHelp(reply: ReplyWriter, name: string, lines: readonly string[]): void {
   reply.array(lines.length + 3);
   reply.simple(`${name} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`);
   for (const line of lines) reply.simple(line);
   reply.simple('HELP');
-  reply.simple('    These lines.');
+  reply.simple('    Show this help text.');
 }

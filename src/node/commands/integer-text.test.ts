@@ -3,7 +3,7 @@ import { ByteWriter, latin1 } from '#base/bytes.ts';
 import { INT64_MAX, INT64_MIN } from '#node/resp/number.ts';
 import { putInteger } from './integer-text.ts';
 
-test('any 64-bit integer becomes its decimal digits, without an exponent', () => {
+test('every 64-bit integer is formatted as decimal digits without an exponent', () => {
   const scratch = new ByteWriter(1);
   const powers = Array.from({ length: 54 }, (_, power) => 2 ** power);
   const numbers = [0, 7, 10, 99, 100, ...powers.flatMap((n) => [n - 1, n, -n, 1 - n || 0])];

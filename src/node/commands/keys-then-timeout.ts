@@ -1,4 +1,4 @@
-/** How the arguments of BLPOP, BZPOPMIN and their kind are declared: keys, and a timeout behind them. */
+/** The key spec and argument docs for commands such as BLPOP and BZPOPMIN, which take keys followed by a timeout. */
 import type { ArgumentDoc, KeySpec } from './spec.ts';
 
 export const KEYS_THEN_TIMEOUT: readonly KeySpec[] = [

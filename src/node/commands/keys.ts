@@ -1,23 +1,25 @@
 /**
- * Which arguments of a command are keys, read from its key specs. The slot check, the ACL check and COMMAND
- * GETKEYS all use this, so no shared code knows a command's arguments.
+ * Finds the key arguments of a command from its key specs. The slot check, the ACL check and COMMAND GETKEYS all use
+ * this, so shared code needs no knowledge of individual commands.
  */
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { CommandSpec, KeySpec } from './spec.ts';
 
-/** More than so many keys are forgotten when the next command comes. */
+/** Arrays with more positions than this are truncated before the next command. */
 const KEPT_POSITIONS = 1024;
 
 /**
- * The result of {@link extractKeys}: reused, so it is valid until the next call with it.
- * `positions[k]` is an argument's index, `specs[k]` the key spec that named it; k below `count`.
+ * The result of {@link extractKeys}. The object is reused, so it is valid only until the next call with it. For k below
+ * `count`, `positions[k]` is an argument index and `specs[k]` is the key spec that matched it.
  */
 export class KeyPositions {
   count = 0;
   readonly positions: number[] = [];
   readonly specs: KeySpec[] = [];
 
-  /** The arrays keep what is in them, unless it is much: cut, they would be allocated anew for the next command. */
+  /**
+   * Truncates the arrays only if they are large, because truncated arrays must be allocated again for the next command.
+   */
   clear(): void {
     if (this.count > KEPT_POSITIONS) {
       this.positions.length = 0;
@@ -33,9 +35,9 @@ export class KeyPositions {
 }
 
 /**
- * Finds the keys of a command whose arity has been checked. Specs flagged `not_key` are taken too (their
- * arguments decide the slot); a caller that wants keys only looks at the flags. Returns false when the
- * arguments are malformed (a key count that is no number, 0 or goes past the end); `out` is then empty.
+ * Finds the keys of a command whose arity has been checked. Specs flagged `not_key` are included, because their
+ * arguments determine the slot; a caller that wants only real keys must check the flags. Returns false and leaves `out`
+ * empty if the arguments are malformed (a key count that is not a number, is 0, or exceeds the arguments).
  */
 export function extractKeys(
   spec: Pick<CommandSpec, 'keys'>,
@@ -81,7 +83,7 @@ function extractFromSpec(spec: KeySpec, args: Arguments, out: KeyPositions): boo
   return true;
 }
 
-/** The index of the spec's first argument, -1 when its keyword is not there. */
+/** Returns the index of the spec's first argument, or -1 if it or its keyword is absent. */
 function findBegin(spec: KeySpec, args: Arguments): number {
   const { begin } = spec;
   if ('index' in begin) return begin.index < args.count ? begin.index : -1;

@@ -1,15 +1,16 @@
 /**
  * The limits that keep one command within the member's memory budget (`#node/config/budget.ts`).
  *
- * Admission refuses writes only when `maxmemory` is already reached, and the size of a request bounds what most
- * commands add. A command that can make much more than it was sent checks here before it changes anything.
+ * Admission rejects writes only when `maxmemory` is already reached, and the size of a request bounds what most
+ * commands add. A command that can create much more data than its request contains must call these checks before it
+ * changes anything.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
-/** All in bytes. */
+/** The maximum sizes, all in bytes. */
 export interface CommandLimits {
   /** One argument or string. */
   readonly bulkBytes: number;
@@ -19,9 +20,9 @@ export interface CommandLimits {
   readonly queryBufferBytes: number;
   /** One reply, or the intermediate result of one command. */
   readonly replyBytes: number;
-  /** The effects of the open batch, which include all effects of the running unit. */
+  /** The effects of the open batch, which include all effects of the running execution unit. */
   readonly writeBytes: number;
-  /** How far one unit may exceed `maxmemory`. */
+  /** The amount by which one execution unit may exceed `maxmemory`. */
   readonly overshootBytes: number;
 }
 
@@ -58,8 +59,9 @@ export function writeRefusal(
 }
 
 /**
- * The error for a write within a transaction or script whose earlier writes have used up the budget; null if it may
- * run. A transaction that only stores what it was sent never gets this far, because its queue has a lower limit.
+ * Returns the error for a write in a transaction or script whose earlier writes have used up the budget, or null if the
+ * write may run. A transaction that only stores its own arguments never reaches this limit, because its queue has a
+ * lower one.
  */
 export function unitRefusal(context: Context, takesMemory: boolean): string | null {
   const { keyspace, node, session } = context;
@@ -71,12 +73,12 @@ export function unitRefusal(context: Context, takesMemory: boolean): string | nu
   return isFull ? ERRORS.outOfMemory : writeRefusal(context, 0, 0);
 }
 
-/** Deleted and replaced values count here: they are not freed before their unit is committed. */
+/** Deleted and replaced values count here, because they are not freed until their execution unit is committed. */
 function holdsTooMuch(keyspace: Keyspace, maxmemoryBytes: number, moreBytes: number): boolean {
   return keyspace.heldBytes + moreBytes > mostHeldBytes(maxmemoryBytes);
 }
 
-/** As {@link writeRefusal}; returns false with the error written. */
+/** Like {@link writeRefusal}, but writes the error and returns false. */
 export function mayWrite(context: CommandContext, growthBytes: number, effectBytes = 0): boolean {
   const error = writeRefusal(context, growthBytes, effectBytes);
   if (error !== null) context.reply.error(error);
@@ -84,8 +86,8 @@ export function mayWrite(context: CommandContext, growthBytes: number, effectByt
 }
 
 /**
- * For commands that Redis allows above `maxmemory` although they take memory, such as RENAME and XREADGROUP. They may
- * run until the overshoot is used up. Returns false with the error written.
+ * The check for commands that Redis allows above `maxmemory` although they use memory, such as RENAME and XREADGROUP.
+ * They may run until the overshoot is used up. After that, writes an error and returns false.
  */
 export function mayGrow(context: CommandContext): boolean {
   if (roomToGrow(context) > 0) return true;
@@ -93,7 +95,7 @@ export function mayGrow(context: CommandContext): boolean {
   return false;
 }
 
-/** The bytes that such a command may add. */
+/** Returns the number of bytes that such a command may still add. */
 export function roomToGrow({ keyspace, node, session }: Context): number {
   const { maxmemoryBytes } = node.settings;
   if (maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
@@ -101,8 +103,8 @@ export function roomToGrow({ keyspace, node, session }: Context): number {
 }
 
 /**
- * The reply is too large to be sent, so the command must not remove or deliver the elements in it. A transaction runs
- * whole regardless.
+ * Returns true if the reply is too large to send, in which case the command must not remove or deliver the elements in
+ * it. A transaction always runs to completion.
  */
 export function replyIsLost({ reply, session }: CommandContext): boolean {
   return reply.overflowed && !session.inTransaction;
@@ -113,7 +115,9 @@ export function effectBytesOf(keyBytes: number, count: number, bytes: number): n
   return bytes + count * (keyBytes + EFFECT_BYTES);
 }
 
-/** May a collection of `count` elements with `bytes` of content be stored in the key of argument `keyAt`? */
+/**
+ * Checks that a collection of `count` elements with `bytes` of content may be stored in the key in argument `keyAt`.
+ */
 export function mayStore(
   context: CommandContext,
   keyAt: number,
@@ -125,7 +129,8 @@ export function mayStore(
 }
 
 /**
- * May the command create an object for each of `count` arguments? Returns false with the error written.
+ * Checks that the command may create an object for each of `count` arguments. Writes an error and returns false
+ * otherwise.
  * @param heldBytes the memory that the connection already uses for such objects.
  */
 export function mayHoldKeys(

@@ -1,4 +1,4 @@
-/** What commands may ask of the node that they run on; implemented by `#node/shard`. */
+/** The interface through which commands access the member that runs them. `#node/shard` implements it. */
 import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#node/pubsub/subscriptions.ts';
@@ -11,7 +11,7 @@ import type { InfoCommandStatistics, InfoData } from './server/info-data.ts';
 import type { ServerSettings } from './server/settings.ts';
 import type { SlowCommands } from './server/slow-commands.ts';
 
-/** Which connections CLIENT KILL and CLIENT LIST mean; a field that is absent does not limit. */
+/** Selects connections for CLIENT KILL and CLIENT LIST. An absent field matches every connection. */
 export interface ClientFilter {
   readonly ids?: ReadonlySet<number>;
   readonly address?: string;
@@ -41,70 +41,71 @@ export interface ClusterShard {
   readonly epoch: number;
   /** 40 hexadecimal digits, the same for all members (CLUSTER MYSHARDID). */
   readonly shardId: string;
-  /** False: there is none or none is known, and the first member, as a `master`, only stands in for it. */
+  /** If false, the shard has no known primary, and the first member is only advertised as `master`. */
   readonly hasPrimary: boolean;
-  /** The primary first, when one is known, or who stands in for it; log members never appear. */
+  /** The primary or advertised primary comes first, if there is one. Log members are never included. */
   readonly members: readonly ClusterMember[];
 }
 
-/** What only tests may do to a node: it runs with `enable-test-commands`. */
+/** Operations that are available only if the member runs with `enable-test-commands`. */
 export interface TestPort {
-  /** Keys past their time go by themselves; else only when somebody looks at them. */
+  /** If true, expired keys are deleted in the background. Otherwise they are deleted only on access. */
   activeExpire: boolean;
   /** Scripts may call DEBUG. */
   scriptsMayDebug: boolean;
-  /** Settings have changed: those that concern the member take effect. */
+  /** Applies changed settings to the member. */
   settingsChanged(): void;
-  /** Stands still for so long, as one slow command would. */
+  /** Blocks the command thread for this long, like a slow command. */
   sleep(durationMs: number): void;
-  /** Counters of INFO go back to 0. */
+  /** Resets the INFO counters to 0. */
   resetStatistics(): void;
   /**
-   * Begins to rebuild the keyspace from the log, with what has been executed so far; other commands wait. The
-   * index that a reply waits for which is to leave when that is done; 0 when it cannot be done here or now.
+   * Starts rebuilding the keyspace from the log, including everything executed so far. Other commands wait meanwhile.
+   * Returns the batch number that the reply must wait for in order to be sent after the rebuild, or 0 if this member
+   * cannot reload now.
    */
   reload(): number;
 }
 
-/** Messages and who gets them. */
+/** Publishes Pub/Sub messages and exposes the subscriptions. */
 export interface PublisherPort {
-  /** Of connections to this node. */
+  /** The subscriptions of this member's connections. */
   readonly subscriptions: Pick<Subscriptions<Subscriber>, 'count' | 'topic' | 'topics'>;
-  /** So many more subscriptions may be had, with names of so many bytes in all. */
+  /** Returns true if `count` more subscriptions, whose names total `nameBytes`, fit within the limit. */
   hasRoom(count: number, nameBytes: number): boolean;
   /**
-   * To the subscribers of a channel on all nodes, or of a shard channel on those of the shard. Returns how many
-   * subscriptions of this node it goes to.
+   * Publishes to the subscribers of a channel on all members, or to the subscribers of a shard channel on the members
+   * of this shard. Returns the number of receiving subscriptions on this member.
    */
   publish(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): number;
 }
 
 export interface NodePort {
   readonly settings: ServerSettings;
-  /** Null but in tests. */
+  /** Null unless test commands are enabled. */
   readonly tests: TestPort | null;
   readonly commands: CommandIndex;
-  /** What HELLO, INFO and LOLWUT say that this is. */
+  /** The server name and version that HELLO, INFO and LOLWUT report. */
   readonly engine: EngineIdentity;
-  /** False: clients see a plain Redis, without slots. */
+  /** False in standalone mode, in which clients see a single Redis without slots. */
   readonly clusterMode: boolean;
   readonly users: UserTable;
   readonly aclLog: AclLog;
-  /** What has run here. */
+  /** Statistics of the commands that have run on this member. */
   readonly statistics: InfoCommandStatistics;
   readonly publisher: PublisherPort;
   readonly scripts: ScriptsPort;
   readonly functions: FunctionsPort;
-  /** What HELLO and ROLE say. */
+  /** The role that HELLO and ROLE report. */
   readonly role: 'master' | 'replica';
-  /** What took long here. */
+  /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;
   readonly replication: InfoData['replication'];
-  /** When the last snapshot was made here, in seconds since the Unix epoch; 0 when none was. */
+  /** The time of this member's last snapshot, in seconds since the Unix epoch, or 0 if there is none. */
   readonly lastSnapshotSeconds: number;
-  /** What INFO is made of, gathered now: it looks at every connection. */
+  /** Collects the data for INFO. This iterates over every connection. */
   facts(): InfoData;
-  /** That many bytes that nobody can guess. */
+  /** Returns `count` cryptographically secure random bytes. */
   randomBytes(count: number): Uint8Array;
   /** The INFO text of `sections` ('default', 'all', 'everything' or names), CRLF line ends. */
   info(sections: readonly string[]): string;
@@ -112,25 +113,25 @@ export interface NodePort {
   readonly nodeId: string;
   readonly clusterState: 'ok' | 'fail';
   readonly currentEpoch: number;
-  /** All shards, with the endpoints of `listener`; the member asked is among them once it is formed. */
+  /** Returns all shards, with the endpoints of `listener`. This member is included once its shard is formed. */
   clusterShards(listener: string): readonly ClusterShard[];
   countKeysInSlot(slot: number): number;
   keysInSlot(slot: number, limit: number): readonly Uint8Array[];
   clients(filter: ClientFilter): readonly SessionPort[];
   /** Closes the connections that match; returns how many. */
   killClients(filter: ClientFilter): number;
-  /** Ends the command that this connection waits for, if any: with an error, or as if its time were over. */
+  /** Ends the blocking command of connection `id`, if any, with an error or as if it had timed out. */
   unblockClient(id: number, withError: boolean): boolean;
-  /** For so long commands on keys wait: those that write, or, with `reads`, all. */
+  /** Delays writes for `durationMs`. If `reads` is true, delays all commands that access keys. */
   pauseClients(durationMs: number, reads: boolean): void;
   unpauseClients(): void;
-  /** This member has all effects up to batch `write` (0: none) on disk. */
+  /** Returns true if this member has all effects up to batch `write` (0 for none) on disk. */
   holds(write: number): boolean;
   /**
-   * How many other data members have all effects up to batch `write` on disk, as far as this primary knows: what
-   * they said in this term. For 0 those that have said anything.
+   * Counts the other data members that have all effects up to batch `write` on disk, according to their acknowledgments
+   * to this primary in the current term. For 0, counts the members that have responded at all.
    */
   replicasHolding(write: number): number;
-  /** Milliseconds since the Unix epoch by the shard's time (rule W8). */
+  /** The shard time, in milliseconds since the Unix epoch (rule W8). */
   readonly shardTimeMs: number;
 }

@@ -1,24 +1,26 @@
 /**
- * How a command tells what it did to a key, for those who listen to keyspace events: at the moment at which Redis
- * tells it, which is after the change. While nobody listens that costs one comparison.
+ * Helpers that commands call to emit keyspace notifications. As in Redis, a command emits the event after the change.
+ * If notifications are off, a call costs one comparison.
  */
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import type { CommandContext } from './spec.ts';
 
-/** The key of argument `keyAt` was changed. */
+/** Emits `event` for the key in argument `keyAt`. */
 export function raise({ args, keyspace }: CommandContext, event: KeyEvent, keyAt = 1): void {
   const { events } = keyspace;
   if (events.classes === 0) return;
   events.raise(event, args.bytes, args.start(keyAt), args.end(keyAt));
 }
 
-/** The same of a key that no argument names. */
+/** Emits `event` for a key that is not an argument. */
 export function raiseOn({ keyspace }: CommandContext, event: KeyEvent, key: Uint8Array): void {
   const { events } = keyspace;
   if (events.classes !== 0) events.raise(event, key, 0, key.length);
 }
 
-/** Elements were taken out of the key of argument `keyAt`; `del` follows if those were the last. */
+/**
+ * Emits `event` after elements were removed from the key in argument `keyAt`, followed by `del` if the key is now gone.
+ */
 export function raiseShrunk(context: CommandContext, event: KeyEvent, keyAt = 1): void {
   const { args, keyspace } = context;
   if (keyspace.events.classes === 0) return;
@@ -27,7 +29,10 @@ export function raiseShrunk(context: CommandContext, event: KeyEvent, keyAt = 1)
   if (type === 'none') raise(context, 'del', keyAt);
 }
 
-/** A result, of `count` elements, was stored in the key of argument `keyAt`, which was there before or not. */
+/**
+ * Emits `event` after a result of `count` elements was stored in the key in argument `keyAt`. If the result is empty
+ * and the key existed, emits `del` instead.
+ */
 export function raiseStored(
   context: CommandContext,
   event: KeyEvent,

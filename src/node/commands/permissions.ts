@@ -1,6 +1,6 @@
 /**
- * Whether a user may run a command with these arguments: the session asks before a command runs (and again
- * at EXEC), ACL DRYRUN asks without running it.
+ * Checks whether a user's ACL permits a command with the given arguments. The session checks before a command runs and
+ * again at EXEC. ACL DRYRUN checks without running the command.
  */
 import type { Selector } from '#node/acl/selector.ts';
 import type { User } from '#node/acl/users.ts';
@@ -11,15 +11,18 @@ import type { CommandSpec } from './spec.ts';
 
 export type Denial = 'command' | 'key' | 'channel';
 
-/** In how far a selector went along before it refused. */
+/** Ranks denials by how many checks the selector passed first. */
 const PROGRESS: Readonly<Record<Denial, number>> = { command: 0, key: 1, channel: 2 };
 
-/** What the last {@link checkRights} with a `key` or `channel` verdict refused: an argument's index. */
+/** The index of the argument that the last {@link checkRights} denied, for a `key` or `channel` denial. */
 export interface DeniedAt {
   argument: number;
 }
 
-/** What rights depend on: of a command that is here ({@link CommandEntry}), or of one that only Redis has. */
+/**
+ * The command properties that a permission check needs. They come from a {@link CommandEntry} or describe a command
+ * that only Redis has.
+ */
 export type JudgedCommand = Pick<
   CommandEntry,
   'id' | 'fullName' | 'withoutAuth' | 'hasKeys' | 'keyAt' | 'keyAccess'
@@ -28,8 +31,8 @@ export type JudgedCommand = Pick<
 const positions = new KeyPositions();
 
 /**
- * null when `user` may. Else the reason of the selector that came furthest, as Redis reports it; `at` is then
- * set to the argument at fault (0 for the command itself).
+ * Returns null if `user` may run the command. Otherwise returns the denial of the selector that passed the most checks,
+ * as Redis does, and sets `at` to the denied argument (0 for the command itself).
  */
 export function checkRights(
   user: User,
@@ -57,7 +60,7 @@ export function checkRights(
   return worst;
 }
 
-/** May `user` run this, and read any key by it? */
+/** Returns true if a selector of `user` permits both this command and reading every key. */
 export function mayReadAnyKey(user: User, entry: JudgedCommand, args: Arguments): boolean {
   return user.selectors.some(
     (selector) =>
@@ -105,7 +108,10 @@ function firstDeniedChannel(selector: Selector, entry: JudgedCommand, args: Argu
   return -1;
 }
 
-/** Redis' words for a refusal, without `NOPERM`; `verbose` names user and argument (ACL DRYRUN). */
+/**
+ * Returns the Redis error message for a denial, without the `NOPERM` prefix. `verbose` adds the user and the argument,
+ * for ACL DRYRUN.
+ */
 export function describeDenial(
   denial: Denial,
   userName: string,

@@ -1,8 +1,11 @@
-/** What LMPOP, ZMPOP, BLMPOP and BZMPOP have in common: how many keys there are, and how much is taken. */
+/** Parses the key count and the COUNT option of LMPOP, ZMPOP, BLMPOP and BZMPOP. */
 import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
-/** The argument after the keys, which stand behind their number `countAt`; undefined with the error written. */
+/**
+ * Returns the argument index after the keys, which follow their count at `countAt`. Writes an error and returns
+ * undefined if the count is invalid.
+ */
 export function readKeysEnd({ args, reply }: CommandContext, countAt: number): number | undefined {
   const keyCount = args.clampedInteger(countAt);
   if (keyCount !== undefined && keyCount >= 1) return countAt + 1 + keyCount;
@@ -10,7 +13,10 @@ export function readKeysEnd({ args, reply }: CommandContext, countAt: number): n
   return undefined;
 }
 
-/** The COUNT option, which is all from argument `from` on; 1 without one, undefined with the error written. */
+/**
+ * Parses the optional COUNT, which must be all that remains from argument `from`. Returns 1 if it is absent, or
+ * undefined after writing an error.
+ */
 export function readPopCount({ args, reply }: CommandContext, from: number): number | undefined {
   if (args.count === from) return 1;
   const isCount = args.count > from + 1 && args.equalsIgnoreCase(from, 'COUNT');

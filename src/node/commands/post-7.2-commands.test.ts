@@ -7,7 +7,7 @@ function connect(level: '7.2' | '7.3'): TestClient {
   return new TestHost([OPEN_USER], new CommandIndex(admittedCommands(false, level))).connect();
 }
 
-test('a cluster that states 7.2 does not know what came later', () => {
+test('engine version 7.2 rejects later commands and options', () => {
   const client = connect('7.2');
   client.send('SET', 'k', 'v');
   expect(client.send('SET', 'k', 'w', 'IFEQ', 'v')).toBe('-ERR syntax error\r\n');
@@ -16,7 +16,7 @@ test('a cluster that states 7.2 does not know what came later', () => {
   expect(client.send('COMMAND', 'DOCS', 'set')).not.toMatch('IFEQ');
 });
 
-test('SET with IFEQ and DELIFEQ change what has the value that is expected, and nothing else', () => {
+test('SET IFEQ and DELIFEQ change a key only if it has the expected value', () => {
   const client = connect('7.3');
   expect(client.send('COMMAND', 'DOCS', 'set')).toMatch('IFEQ');
   expect(client.send('SET', 'k', 'w', 'IFEQ', 'v')).toBe('$-1\r\n');

@@ -1,6 +1,6 @@
 /**
- * What Redis and Valkey have got since 7.2: known to clusters that state 7.3, and to no others. A command of the table
- * that is here too has new options.
+ * Lists the commands that Redis and Valkey added after 7.2. They are available only in clusters with engine version
+ * 7.3. A command that is also in the main table is a variant with new options.
  */
 import { hexpire } from './hash/hexpire.ts';
 import { hexpireat } from './hash/hexpireat.ts';

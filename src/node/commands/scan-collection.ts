@@ -1,23 +1,23 @@
-/** What SSCAN, HSCAN and ZSCAN have in common: a step of a walk over the elements of one key. */
+/** Shared implementation of SSCAN, HSCAN and ZSCAN: one step of a cursor-based scan over the elements of a key. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { globMatches } from '#base/glob.ts';
 import { readCursor, readScanOptions } from './scan-options.ts';
 import type { CommandContext } from './spec.ts';
 
-/** The collection that was found. */
+/** An iterator over the collection being scanned. */
 export interface Elements {
-  /** What MATCH looks at, of the present element. */
+  /** The part of the current element that MATCH is applied to. */
   readonly name: ByteRange;
-  /** As in Redis, what is small is given whole, whatever the cursor and COUNT. */
+  /** As in Redis, a small collection is returned in full, regardless of the cursor and COUNT. */
   readonly isSmall: boolean;
   first(): boolean;
   next(): boolean;
   scan(cursor: number, count: number, visit: () => void): number;
-  /** Replies with the present element; the number of replies that it takes. */
+  /** Writes the current element and returns the number of reply items written. */
   reply(): number;
 }
 
-/** Runs the command: key, cursor and options are arguments 1, 2 and from 3. */
+/** Runs the command. Argument 1 is the key, argument 2 is the cursor, and the options follow. */
 export function scanCollection(
   context: CommandContext,
   find: (context: CommandContext) => 'found' | 'none' | 'refused',

@@ -1,26 +1,29 @@
-/** The cursor and the options of SCAN and its kin. */
+/** Parses the cursor and options of SCAN, SSCAN, HSCAN and ZSCAN. */
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
-/** A hash of 32 bits, and the number of a table (`#node/keyspace/databases.ts`), of which there are more than slots. */
+/**
+ * A cursor holds a 32-bit hash and a table number (`#node/keyspace/databases.ts`). There are more tables than slots.
+ */
 const CURSOR_BITS = 47;
 const DEFAULT_COUNT = 10;
-/** More keys than this are not looked at in one step, whatever COUNT says (rule W9). */
+/** The maximum number of keys examined in one call, regardless of COUNT (rule W9). */
 const MOST_COUNT = 1_000_000;
 
 export interface ScanOptions {
   count: number;
-  /** Argument that is the pattern; 0 when everything matches. */
+  /** The argument index of the pattern, or 0 if everything matches. */
   patternAt: number;
-  /** Lower case; '' for every type. */
+  /** The type name in lowercase, or '' for all types. */
   type: string;
 }
 
 /**
- * Argument `i` as a cursor, or undefined with the error written. As strtoul takes it: digits with a sign, or
- * nothing at all. Of cursors that are not ours the low bits are taken, as any hash will do.
+ * Parses argument `i` as a cursor. Writes an error and returns undefined if it is invalid. Like strtoul, it accepts
+ * digits with an optional sign, or an empty string. A cursor that Holdfast did not issue is truncated to its low bits,
+ * because any hash is a valid position.
  */
 export function readCursor({ args, reply }: CommandContext, i: number): number | undefined {
   const text = args.latin1(i);
@@ -33,7 +36,7 @@ export function readCursor({ args, reply }: CommandContext, i: number): number |
   return Number(BigInt.asUintN(CURSOR_BITS, match?.[1] === '-' ? -value : value));
 }
 
-/** The options from argument `from` on; undefined with the error written. */
+/** Parses the options starting at argument `from`. Writes an error and returns undefined if they are invalid. */
 export function readScanOptions(
   { args, reply }: CommandContext,
   from: number,

@@ -1,4 +1,4 @@
-/** HGET: the value of a field. */
+/** Implements HGET, which returns the value of a hash field. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash, replyFieldValue } from './find-hash.ts';
 
@@ -14,7 +14,7 @@ export const hget: CommandSpec = {
   arity: 3,
   group: 'hash',
   since: '2.0.0',
-  summary: 'The value of one field.',
+  summary: 'Returns the value of one hash field, or null if it does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

@@ -1,4 +1,4 @@
-/** HGETALL: all fields and values. */
+/** Implements HGETALL, which returns all fields and values of a hash. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
@@ -23,7 +23,7 @@ export const hgetall: CommandSpec = {
   arity: 2,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Every field with its value.',
+  summary: 'Returns every field of a hash with its value.',
   complexity: 'O(N), N = fields of the hash',
   flags: ['readonly'],
   categories: ['hash', 'read'],

@@ -1,4 +1,4 @@
-/** HGETDEL: replies with fields and deletes them. */
+/** Implements HGETDEL, which returns the values of hash fields and deletes the fields. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
@@ -29,7 +29,7 @@ export const hgetdel: CommandSpec = {
   arity: -5,
   group: 'hash',
   since: '8.0.0',
-  summary: 'Answers with the values of fields, and removes them.',
+  summary: 'Returns the values of hash fields and removes the fields.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
   categories: ['hash', 'write'],

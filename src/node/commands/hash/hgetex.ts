@@ -1,4 +1,4 @@
-/** HGETEX: replies with fields and changes their expiry. */
+/** Implements HGETEX, which returns the values of hash fields and can change their expiry. */
 import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -47,7 +47,7 @@ export const hgetex: CommandSpec = {
   arity: -5,
   group: 'hash',
   since: '8.0.0',
-  summary: 'Answers with the values of fields, and sets or lifts their expiry.',
+  summary: 'Returns the values of hash fields and optionally sets or removes their expiry.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HINCRBY: adds an integer to a field. */
+/** Implements HINCRBY, which adds an integer to the value of a hash field. */
 import { putInteger } from '#node/commands/integer-text.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -43,7 +43,7 @@ export const hincrby: CommandSpec = {
   arity: 4,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Adds to the integer in a field; none counts as 0.',
+  summary: 'Adds an integer to the value of a hash field; a missing field counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,7 @@
-/** HINCRBYFLOAT: adds a fraction to a field; see data/long-double.ts. */
+/**
+ * Implements HINCRBYFLOAT, which adds a floating-point number to the value of a hash field. The arithmetic is in
+ * data/long-double.ts.
+ */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -48,7 +51,8 @@ export const hincrbyfloat: CommandSpec = {
   arity: 4,
   group: 'hash',
   since: '2.6.0',
-  summary: 'Adds to the number in a field; none counts as 0.',
+  summary:
+    'Adds a floating-point number to the value of a hash field; a missing field counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HKEYS: all fields. */
+/** Implements HKEYS, which returns the field names of a hash. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash, replyField } from './find-hash.ts';
 
@@ -20,7 +20,7 @@ export const hkeys: CommandSpec = {
   arity: 2,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Every field, without values.',
+  summary: 'Lists the field names of a hash.',
   complexity: 'O(N), N = fields of the hash',
   flags: ['readonly'],
   categories: ['hash', 'read'],

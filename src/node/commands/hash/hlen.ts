@@ -1,4 +1,4 @@
-/** HLEN: how many fields there are. */
+/** Implements HLEN, which counts the fields of a hash. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash } from './find-hash.ts';
 
@@ -13,7 +13,7 @@ export const hlen: CommandSpec = {
   arity: 2,
   group: 'hash',
   since: '2.0.0',
-  summary: 'How many fields a hash has.',
+  summary: 'Counts the fields of a hash.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

@@ -1,4 +1,4 @@
-/** HMGET: the values of several fields. */
+/** Implements HMGET, which returns the values of several hash fields. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash, replyFieldValue } from './find-hash.ts';
 
@@ -18,7 +18,7 @@ export const hmget: CommandSpec = {
   arity: -3,
   group: 'hash',
   since: '2.0.0',
-  summary: 'The values of the fields named, null where there is none.',
+  summary: 'Returns the values of the given hash fields, with null for each missing field.',
   complexity: 'O(N), N = fields named',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

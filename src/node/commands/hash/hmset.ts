@@ -1,4 +1,4 @@
-/** HMSET: the old name of HSET, with another reply. */
+/** Implements HMSET, the deprecated form of HSET that replies with OK. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { setFields } from './set-fields.ts';
 
@@ -12,7 +12,7 @@ export const hmset: CommandSpec = {
   group: 'hash',
   since: '2.0.0',
   deprecated: { since: '4.0.0', replacedBy: '`HSET` with multiple field-value pairs' },
-  summary: 'Sets fields of a hash; HSET with OK for an answer.',
+  summary: 'Sets hash fields like HSET, but replies with OK.',
   complexity: 'O(N), N = fields given',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

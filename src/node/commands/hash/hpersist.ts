@@ -1,4 +1,4 @@
-/** HPERSIST: takes the expiry away from fields. */
+/** Implements HPERSIST, which removes the expiry of hash fields. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { expireField, FIELDS_ARGUMENT, findFieldAnew, firstFieldAt } from './field-arguments.ts';
@@ -33,7 +33,7 @@ export const hpersist: CommandSpec = {
   arity: -5,
   group: 'hash',
   since: '7.4.0',
-  summary: 'Lets fields of a hash stay for good.',
+  summary: 'Removes the expiry of hash fields.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HPEXPIRE: lets fields expire after so many milliseconds. */
+/** Implements HPEXPIRE, which sets the time to live of hash fields in milliseconds. */
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { changeFieldExpiry, CONDITION_ARGUMENT } from './change-field-expiry.ts';
@@ -13,7 +13,7 @@ export const hpexpire: CommandSpec = {
   arity: -6,
   group: 'hash',
   since: '7.4.0',
-  summary: 'Lets fields of a hash end after so many milliseconds.',
+  summary: 'Sets the time to live of hash fields in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

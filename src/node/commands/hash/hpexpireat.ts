@@ -1,4 +1,4 @@
-/** HPEXPIREAT: lets fields expire at a millisecond. */
+/** Implements HPEXPIREAT, which sets the expiry of hash fields to a Unix time in milliseconds. */
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { changeFieldExpiry, CONDITION_ARGUMENT } from './change-field-expiry.ts';
@@ -13,7 +13,7 @@ export const hpexpireat: CommandSpec = {
   arity: -6,
   group: 'hash',
   since: '7.4.0',
-  summary: 'Lets fields of a hash end at a millisecond.',
+  summary: 'Sets the expiry of hash fields to a Unix time in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HPEXPIRETIME: when fields expire. */
+/** Implements HPEXPIRETIME, which returns the expiry of hash fields as Unix times in milliseconds. */
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { FIELDS_ARGUMENT } from './field-arguments.ts';
@@ -13,7 +13,7 @@ export const hpexpiretime: CommandSpec = {
   arity: -5,
   group: 'hash',
   since: '7.4.0',
-  summary: 'The millisecond at which fields of a hash end.',
+  summary: 'Returns the expiry of hash fields as Unix times in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

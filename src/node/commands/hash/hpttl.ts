@@ -1,4 +1,4 @@
-/** HPTTL: when fields expire. */
+/** Implements HPTTL, which returns the remaining time to live of hash fields in milliseconds. */
 import { TIME_FORMS } from '#node/commands/expiry.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { FIELDS_ARGUMENT } from './field-arguments.ts';
@@ -13,7 +13,7 @@ export const hpttl: CommandSpec = {
   arity: -5,
   group: 'hash',
   since: '7.4.0',
-  summary: 'How many milliseconds fields of a hash have left.',
+  summary: 'Returns the remaining time to live of hash fields in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

@@ -1,12 +1,12 @@
-/** HRANDFIELD: fields by chance. */
+/** Implements HRANDFIELD, which returns random fields of a hash. */
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
-/** More fields than this are not drawn with repetition: one small command must not fill the memory (rule W9). */
+/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
 const MOST_REPEATED = 2 ** 22;
-/** Up to this part of a hash is drawn field by field; of more, each field gets its chance in turn. */
+/** Below this fraction of the hash, fields are drawn one by one. Larger samples use one pass over all fields. */
 const FEW = 1 / 3;
 
 const drawn = new MemberBuffer();
@@ -62,7 +62,7 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
   drawn.release();
 }
 
-/** Draws until enough different ones have come. */
+/** Draws random fields until there are `count` distinct ones. */
 function replyFew(context: CommandContext, count: number, withValues: boolean): void {
   const { hashes, random } = context.keyspace;
   const { field } = hashes;
@@ -73,7 +73,7 @@ function replyFew(context: CommandContext, count: number, withValues: boolean): 
   }
 }
 
-/** Each field is taken with the chance that is left for it. */
+/** Selection sampling: takes each field with probability (fields still needed) / (fields remaining). */
 function replyMany(context: CommandContext, count: number, withValues: boolean): void {
   const { hashes, random } = context.keyspace;
   let wanted = count;
@@ -98,8 +98,8 @@ export const hrandfield: CommandSpec = {
   arity: -2,
   group: 'hash',
   since: '6.2.0',
-  summary: 'Fields by chance, with their values if asked.',
-  complexity: 'O(N), N = fields returned, or all of them when many are asked for',
+  summary: 'Returns random fields of a hash, optionally with their values.',
+  complexity: 'O(N), N = fields returned, or all fields if the count is large',
   flags: ['readonly'],
   categories: ['hash', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** HSCAN: a step of a walk over the fields of a hash. */
+/** Implements HSCAN, which iterates over the fields of a hash with a cursor. */
 import { type Elements, scanCollection } from '#node/commands/scan-collection.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
@@ -29,8 +29,8 @@ export const hscan: CommandSpec = {
   arity: -3,
   group: 'hash',
   since: '2.8.0',
-  summary: 'Goes over a hash in steps, by a cursor.',
-  complexity: 'O(1) a step, O(N) for all, N = fields',
+  summary: 'Returns the next fields and values of a cursor-based scan of a hash.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = fields',
   flags: ['readonly'],
   categories: ['hash', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

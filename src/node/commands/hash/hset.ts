@@ -1,4 +1,4 @@
-/** HSET: sets fields of a hash. */
+/** Implements HSET, which sets fields of a hash. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { setFields } from './set-fields.ts';
 
@@ -12,7 +12,7 @@ export const hset: CommandSpec = {
   arity: -4,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Sets fields of a hash and counts the new ones.',
+  summary: 'Sets hash fields and returns the number of fields that are new.',
   complexity: 'O(N), N = fields given',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HSETEX: sets fields with an expiry and conditions. */
+/** Implements HSETEX, which sets hash fields with an optional expiry and conditions. */
 import { TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -7,14 +7,14 @@ import { findFieldAnew, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields, setFieldTo } from './find-hash.ts';
 
 interface Options {
-  /** What the key must be: NX and XX, which Valkey has. */
+  /** The required state of the key, from Valkey's NX and XX options. */
   key: 'none' | 'found' | null;
   condition: 'FNX' | 'FXX' | null;
   keepsExpiry: boolean;
-  /** 0 for none. */
+  /** 0 means no expiry. */
   expiresAtMs: number;
   hasExpiry: boolean;
-  /** The argument with the first field. */
+  /** The argument index of the first field. */
   first: number;
 }
 
@@ -45,7 +45,7 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-/** Sets one field; with an expiry that is past it is deleted instead. */
+/** Sets one field, or deletes it if the expiry time has passed. */
 function setField(context: CommandContext, i: number, options: Options, isPast: boolean): void {
   const { args, keyspace } = context;
   const { hashes } = keyspace;
@@ -59,7 +59,7 @@ function setField(context: CommandContext, i: number, options: Options, isPast: 
   setFieldTo(context, i, bytes, args.start(i + 1), args.end(i + 1), expiresAtMs);
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(context: CommandContext): Options | null {
   const { args, reply } = context;
   const options: Options = {
@@ -110,7 +110,10 @@ function readOptions(context: CommandContext): Options | null {
   return null;
 }
 
-/** The fields and values behind argument `at`, which says that they come; false with the error written. */
+/**
+ * Checks the count and the field-value pairs after `FIELDS` at argument `at`. Writes an error and returns false if they
+ * are invalid.
+ */
 function readFields({ args, reply }: CommandContext, at: number, options: Options): boolean {
   const rest = args.count - at - 2;
   const count = rest > 0 ? args.clampedInteger(at + 1) : 0;
@@ -131,7 +134,7 @@ export const hsetex: CommandSpec = {
   arity: -6,
   group: 'hash',
   since: '8.0.0',
-  summary: 'Sets fields of a hash, with conditions and an expiry for all of them.',
+  summary: 'Sets hash fields, with optional conditions and one expiry for all of them.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HSETNX: sets a field if it is not there. */
+/** Implements HSETNX, which sets a hash field if it does not exist. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash, setField } from './find-hash.ts';
@@ -20,7 +20,7 @@ export const hsetnx: CommandSpec = {
   arity: 4,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Sets a field that the hash does not have yet.',
+  summary: 'Sets a hash field if it does not exist yet.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hash', 'write'],

@@ -1,4 +1,4 @@
-/** HSTRLEN: the length of a field's value. */
+/** Implements HSTRLEN, which returns the length of a hash field's value. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findField, findHash } from './find-hash.ts';
 
@@ -15,7 +15,7 @@ export const hstrlen: CommandSpec = {
   arity: 3,
   group: 'hash',
   since: '3.2.0',
-  summary: 'How many bytes the value of a field has.',
+  summary: "Returns the length in bytes of a hash field's value.",
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['hash', 'read'],

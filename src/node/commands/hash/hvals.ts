@@ -1,4 +1,4 @@
-/** HVALS: all values. */
+/** Implements HVALS, which returns the values of a hash. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findHash, replyFieldValue } from './find-hash.ts';
 
@@ -20,7 +20,7 @@ export const hvals: CommandSpec = {
   arity: 2,
   group: 'hash',
   since: '2.0.0',
-  summary: 'Every value, without fields.',
+  summary: 'Lists the values of a hash, without the field names.',
   complexity: 'O(N), N = fields of the hash',
   flags: ['readonly'],
   categories: ['hash', 'read'],

@@ -1,4 +1,4 @@
-/** What HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME do. */
+/** Shared implementation of HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME, which report when hash fields expire. */
 import type { TimeForm } from '#node/commands/expiry.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { firstFieldAt } from './field-arguments.ts';

@@ -1,10 +1,12 @@
-/** What HSET and its old name HMSET do. */
+/** Shared implementation of HSET and its deprecated form HMSET, which set hash fields. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHash, setField } from './find-hash.ts';
 
-/** Sets the fields named by arguments 2, 4 and so on; how many are new, or undefined with the error written. */
+/**
+ * Sets the fields in arguments 2, 4 and so on. Returns the number of new fields, or undefined after writing an error.
+ */
 export function setFields(context: CommandContext, command: string): number | undefined {
   const { args, reply } = context;
   if (args.count % 2 === 1) {

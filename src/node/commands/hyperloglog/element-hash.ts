@@ -1,20 +1,21 @@
 /**
- * Which register an element belongs to and what it raises it to: MurmurHash64A with the seed that Redis has. 64-bit
- * integers are two halves of 32 bits, multiplied in pieces of 16, so that all stays in small integers.
+ * Hashes a HyperLogLog element to a register index and a register value, using MurmurHash64A with the same seed as
+ * Redis. 64-bit integers are held as two 32-bit halves and multiplied in 16-bit pieces, so that all values stay small
+ * integers in V8.
  */
 import { viewOf } from '#base/copy.ts';
 
 const SEED = 0xadc83b19 | 0;
-/** The multiplier 0xc6a4a7935bd1e995, as halves and as pieces. */
+/** The multiplier 0xc6a4a7935bd1e995, as 32-bit halves and 16-bit pieces. */
 const M_HIGH = 0xc6a4a793 | 0;
 const M_LOW = 0x5bd1e995;
 const M_LOW_1 = 0x5bd1;
 const M_LOW_0 = 0xe995;
 
-/** Bits of a hash that choose the register. */
+/** The number of hash bits that select the register. */
 const REGISTER_BITS = 14;
 
-/** The element hashed last. `run`: after how many of the other bits there is one that is 1, itself included. */
+/** The result of the last hash. `run` is the 1-based position of the first 1 among the remaining bits. */
 export const element = { register: 0, run: 0 };
 
 /** Hashes the element bytes[start, end). */
@@ -50,22 +51,24 @@ export function hashElement(bytes: Uint8Array, start: number, end: number): void
 
 function place(high: number, low: number): void {
   const next = (low >>> REGISTER_BITS) | (high << (32 - REGISTER_BITS));
-  // a bit behind the hash ends the longest run
+  // A sentinel bit above the hash limits the run length.
   const rest = (high >>> REGISTER_BITS) | (1 << (32 - REGISTER_BITS));
   element.register = low & ((1 << REGISTER_BITS) - 1);
   element.run = next === 0 ? 33 + zerosBefore(rest) : 1 + zerosBefore(next);
 }
 
-/** How many of the lowest bits are 0. */
+/** Counts the trailing zero bits. */
 function zerosBefore(word: number): number {
   return 31 - Math.clz32(word & -word);
 }
 
-/** The upper half of (high, low) times the multiplier; the lower one is that of `low` times M_LOW. */
+/**
+ * Returns the upper half of (high, low) times the multiplier. The lower half is the low 32 bits of `low` times M_LOW.
+ */
 function timesHigh(high: number, low: number): number {
   const low0 = low & 0xffff;
   const low1 = low >>> 16;
-  // none of these sums exceeds 32 bits, as an unsigned number
+  // Each of these sums fits in an unsigned 32-bit integer.
   const middle = (Math.imul(low1, M_LOW_0) + (Math.imul(low0, M_LOW_0) >>> 16)) | 0;
   const carried = (Math.imul(low0, M_LOW_1) + (middle & 0xffff)) | 0;
   const upper = Math.imul(low1, M_LOW_1) + (middle >>> 16) + (carried >>> 16);

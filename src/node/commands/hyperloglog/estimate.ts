@@ -1,16 +1,16 @@
 /**
- * How many different elements a HyperLogLog has seen, from how many of its registers have each value: the estimator
- * of O. Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284), summed in the
- * order of Redis, so that the result is the same.
+ * Estimates the cardinality of a HyperLogLog from the histogram of its register values. This is the estimator of O.
+ * Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284). The terms are summed in
+ * the same order as in Redis, so the results are identical.
  */
 import { REGISTERS } from './registers.ts';
 
-/** The highest value of a register is one more. */
+/** The longest run of zero bits. The maximum register value is one higher. */
 const MOST_ZEROS = 50;
 /** 0.5 / ln(2) */
 const ALPHA = 0.7213475204444817;
 
-/** @param histogram how many registers have the value i. */
+/** @param histogram element i is the number of registers with value i. */
 export function estimate(histogram: Int32Array): number {
   let z = REGISTERS * tau((REGISTERS - histogram[MOST_ZEROS + 1]) / REGISTERS);
   for (let value = MOST_ZEROS; value >= 1; value--) z = (z + histogram[value]) * 0.5;

@@ -1,4 +1,4 @@
-/** Going to a key that must hold a HyperLogLog, and writing back what has changed of one. */
+/** Helpers that look up a HyperLogLog key, load its registers and write back the changed bytes. */
 import { sameBytes, viewOf } from '#base/copy.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
@@ -6,8 +6,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { HEADER_BYTES, isHyperLogLog, Registers } from './registers.ts';
 
 /**
- * Goes to the HyperLogLog that argument `i` names. 'refused': the key holds something else, and the error has been
- * written.
+ * Looks up the HyperLogLog named by argument `i`. Writes an error and returns 'refused' if the key holds anything else.
  */
 export function findHyperLogLog(context: CommandContext, i: number): 'found' | 'none' | 'refused' {
   const found = findString(context, i);
@@ -18,7 +17,10 @@ export function findHyperLogLog(context: CommandContext, i: number): 'found' | '
 
 const registers = new Registers();
 
-/** What the last look-up found, to change it; an empty one when that was nothing. Valid until the next call. */
+/**
+ * Returns modifiable registers for the most recently found key, or empty registers if it does not exist. The result is
+ * valid until the next call.
+ */
 export function loadRegisters({ keyspace, node }: CommandContext, isThere: boolean): Registers {
   registers.mostSparseBytes = node.settings.mostSparseBytes;
   if (isThere) registers.load(keyspace.value);
@@ -27,8 +29,8 @@ export function loadRegisters({ keyspace, node }: CommandContext, isThere: boole
 }
 
 /**
- * The key of argument `i`, which was looked up last, becomes these registers, which were changed; only bytes that
- * differ are logged.
+ * Stores the changed registers in the key in argument `i`, which must be the most recently looked-up key. Only the
+ * bytes that differ are logged.
  */
 export function storeRegisters(
   { args, keyspace }: CommandContext,
@@ -47,7 +49,7 @@ export function storeRegisters(
   const oldLength = value.length;
   const old = value.bytes;
   const from = value.start;
-  // header and registers apart: a change in the middle must not bring along all that is between them
+  // Compare the header and the registers separately, so that the bytes between two changes are not logged.
   const isHeaderSame = sameBytes(value.view, from, viewOf(bytes), 0, HEADER_BYTES);
   const headerFrom = isHeaderSame
     ? HEADER_BYTES

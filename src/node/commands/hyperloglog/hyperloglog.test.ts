@@ -9,7 +9,7 @@ function words(count: number, prefix = 'e'): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
 
-test('PFADD makes the string that Redis makes', () => {
+test('PFADD creates the same string as Redis', () => {
   const engine = new Engine();
   expect(engine.call('PFADD', 'k')).toBe(':1\r\n');
   expect(engine.call('GET', 'k')).toBe(`$18\r\n${EMPTY}\r\n`);
@@ -20,7 +20,7 @@ test('PFADD makes the string that Redis makes', () => {
   );
 });
 
-test('the count is kept in the string until that changes, and written by no replica', () => {
+test('PFCOUNT caches the count in the string until it changes, and only on the primary', () => {
   const engine = new Engine();
   const { keyspace } = engine;
   engine.call('PFADD', 'k', ...words(50));
@@ -38,7 +38,7 @@ test('the count is kept in the string until that changes, and written by no repl
   expect(keyspace.effects.length).toBe(0);
 });
 
-test('one element more costs the log a few bytes once the string is dense', () => {
+test('adding one element to a dense HyperLogLog logs only a few bytes', () => {
   const engine = new Engine();
   const { effects } = engine.keyspace;
   engine.call('PFADD', 'k', ...words(3000));
@@ -50,7 +50,7 @@ test('one element more costs the log a few bytes once the string is dense', () =
   }
 });
 
-test('estimates are near, alike in both encodings, and a replica has the same bytes', () => {
+test('estimates are within 3%, PFMERGE matches a multi-key PFCOUNT, and a replica has the same bytes', () => {
   const engine = new Engine();
   for (let count = 0; count < 20_000; count += 500) {
     engine.call('PFADD', '{t}a', ...words(count + 500).slice(count));
@@ -65,7 +65,7 @@ test('estimates are near, alike in both encodings, and a replica has the same by
   expect(engine.call('PFSELFTEST')).toBe('+OK\r\n');
 });
 
-test('a damaged string is an error, whatever is asked of it', () => {
+test('every command returns an error for a corrupted HyperLogLog', () => {
   const engine = new Engine();
   for (const tail of ['hello', '\x7f', '\x40', '\xff'.repeat(20_000)]) {
     engine.call('SET', 'k', fromLatin1(EMPTY + tail));

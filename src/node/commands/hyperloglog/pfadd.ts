@@ -1,4 +1,4 @@
-/** PFADD: adds elements to a HyperLogLog. */
+/** Implements PFADD, which adds elements to a HyperLogLog. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -22,7 +22,7 @@ function run(context: CommandContext): void {
     hashElement(args.bytes, args.start(i), args.end(i));
     const raised = registers.raise(element.register, element.run);
     if (raised === null) {
-      // what was added before stays, as in Redis
+      // Keep the elements that were added before the error, as Redis does.
       if (isChanged) storeRegisters(context, 1, registers);
       reply.error(ERRORS.damagedHyperLogLog);
       return;
@@ -37,7 +37,7 @@ function run(context: CommandContext): void {
   reply.integer(isChanged ? 1 : 0);
 }
 
-/** Adds all elements where the string lies, as it is long; 1 when that changed a register. */
+/** Adds all elements in place, because a dense string is too long to copy. Returns 1 if a register changed. */
 function addToDense(context: CommandContext): number {
   const { args, keyspace } = context;
   const { bytes } = args;
@@ -57,7 +57,7 @@ function addToDense(context: CommandContext): number {
     const raised = (pair & ~(63 << shift)) | (raisedTo << shift);
     changed[0] = raised & 0xff;
     changed[1] = (raised >>> 8) & 0xff;
-    // six bits from the second on are within one byte
+    // A 6-bit register fits in one byte if it starts at bit 0, 1 or 2.
     const count = shift > 2 ? 2 : 1;
     keyspace.overwrite(bytes, start, end, HEADER_BYTES + at, changed, 0, count);
     keyspace.peek(bytes, start, end);
@@ -77,8 +77,8 @@ export const pfadd: CommandSpec = {
   arity: -2,
   group: 'hyperloglog',
   since: '2.8.9',
-  summary: 'Adds elements to those whose number a HyperLogLog estimates.',
-  complexity: 'O(1) an element',
+  summary: 'Adds elements to a HyperLogLog and reports whether it changed.',
+  complexity: 'O(1) per element',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['hyperloglog', 'write'],
   keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** PFCOUNT: how many elements were added to HyperLogLogs. */
+/** Implements PFCOUNT, which estimates the number of distinct elements in one or more HyperLogLogs. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { toInt64 } from '#node/resp/number.ts';
@@ -31,7 +31,7 @@ function run(context: CommandContext): void {
   reply.integer(estimate(histogram));
 }
 
-/** The number is kept in the string until that changes. */
+/** Counts a single key. The count is cached in the string's header until the registers change. */
 function countOne(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   const found = findHyperLogLog(context, 1);
@@ -52,7 +52,7 @@ function countOne(context: CommandContext): void {
   }
   const estimated = estimate(histogram);
   reply.integer(estimated);
-  // a replica's string is the primary's
+  // A replica must not change the string, which has to match the primary's.
   if (keyspace.role === 'replica') return;
   countView.setUint32(0, estimated % 2 ** 32, true);
   countView.setUint32(4, Math.floor(estimated / 2 ** 32), true);
@@ -64,8 +64,8 @@ export const pfcount: CommandSpec = {
   arity: -2,
   group: 'hyperloglog',
   since: '2.8.9',
-  summary: 'Estimates how many different elements were added to one or more HyperLogLogs.',
-  complexity: 'O(1) for one key, O(N) for N of them, with a large constant',
+  summary: 'Estimates the number of distinct elements added to one or more HyperLogLogs.',
+  complexity: 'O(1) for one key, O(N) for N keys, with a large constant',
   flags: ['readonly', 'may_replicate'],
   categories: ['hyperloglog', 'read'],
   keys: [{ flags: ['RW', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** PFDEBUG: looks into a HyperLogLog. */
+/** Implements PFDEBUG, which inspects or converts the encoding of a HyperLogLog. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
@@ -23,7 +23,7 @@ function run(context: CommandContext): void {
   } else reply.error(ERRORS.unknownPfdebug(args.text(1)));
 }
 
-/** False when the string is damaged, and the error has been written. */
+/** Converts to the dense encoding. Writes an error and returns false if the string is corrupted. */
 function makeDense(context: CommandContext): boolean {
   const registers = loadRegisters(context, true);
   if (registers.toDense()) {
@@ -48,7 +48,7 @@ export const pfdebug: CommandSpec = {
   arity: 3,
   group: 'hyperloglog',
   since: '2.8.9',
-  summary: 'Shows or changes how a HyperLogLog is kept.',
+  summary: 'Inspects or converts the internal encoding of a HyperLogLog.',
   complexity: 'O(N), N = bytes of the value',
   flags: ['write', 'denyoom', 'admin'],
   categories: ['admin', 'dangerous', 'hyperloglog', 'write'],

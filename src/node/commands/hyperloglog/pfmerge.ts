@@ -1,4 +1,4 @@
-/** PFMERGE: makes one HyperLogLog of several. */
+/** Implements PFMERGE, which merges several HyperLogLogs into one. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -37,7 +37,7 @@ export const pfmerge: CommandSpec = {
   arity: -2,
   group: 'hyperloglog',
   since: '2.8.9',
-  summary: 'Unites HyperLogLogs in one, which is among them.',
+  summary: 'Merges HyperLogLogs into a destination key, keeping the elements that it already has.',
   complexity: 'O(N), N = keys, with a large constant',
   flags: ['write', 'denyoom'],
   categories: ['hyperloglog', 'write'],

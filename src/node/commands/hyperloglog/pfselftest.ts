@@ -1,4 +1,4 @@
-/** PFSELFTEST: tries out the estimates of HyperLogLogs. */
+/** Implements PFSELFTEST, which checks the accuracy of HyperLogLog estimates. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';
@@ -9,7 +9,7 @@ const MOST_ELEMENTS = 100_000;
 /** Six times the standard error. */
 const ALLOWED_ERROR = (6 * 1.04) / Math.sqrt(REGISTERS);
 
-/** Counts up to 100,000 elements, drawn anew each time, in both encodings; Redis goes on to ten million. */
+/** Adds 100,000 elements, different on each call, in both encodings. Redis adds ten million. */
 function run({ keyspace, node, reply }: CommandContext): void {
   const sparse = new Registers();
   sparse.clear();
@@ -51,8 +51,8 @@ export const pfselftest: CommandSpec = {
   arity: 1,
   group: 'hyperloglog',
   since: '2.8.9',
-  summary: 'Tries out whether HyperLogLogs count well enough.',
-  complexity: 'O(1), some milliseconds',
+  summary: 'Checks that HyperLogLog estimates are within the expected error.',
+  complexity: 'O(1), a few milliseconds',
   flags: ['admin'],
   categories: ['admin', 'dangerous', 'hyperloglog'],
   keys: [],

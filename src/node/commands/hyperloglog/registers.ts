@@ -1,9 +1,11 @@
 /**
- * The string that a HyperLogLog is, byte for byte as in Redis: `HYLL`, an encoding, three zero bytes, the count that
- * was reckoned last (64 bits, the highest of which says that it is no longer right), and 16384 registers.
+ * Reads and modifies the string representation of a HyperLogLog, which is byte-for-byte the same as in Redis: `HYLL`,
+ * an encoding byte, three zero bytes, the cached count (64 bits; the highest bit marks it as stale) and 16384
+ * registers.
  *
- * Dense: six bits for each register, from the lowest bit of the first byte on. Sparse: runs of registers, of which
- * `00nnnnnn` are n + 1 zeros, `01nnnnnn nnnnnnnn` the same for longer runs, and `1vvvvvnn` n + 1 with the value v + 1.
+ * The dense encoding has six bits per register, starting at the lowest bit of the first byte. The sparse encoding has
+ * runs of registers: `00nnnnnn` is n + 1 zeros, `01nnnnnn nnnnnnnn` is the same for longer runs, and `1vvvvvnn` is n +
+ * 1 registers with the value v + 1.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
@@ -13,7 +15,7 @@ export const HEADER_BYTES = 16;
 export const DENSE_BYTES = HEADER_BYTES + (REGISTERS * 6) / 8;
 export const ENCODING_AT = 4;
 export const COUNT_AT = 8;
-/** The byte whose highest bit says that the count is old. */
+/** The offset of the byte whose highest bit marks the cached count as stale. */
 export const STALE_AT = 15;
 export const STALE = 0x80;
 const DENSE = 0;
@@ -24,12 +26,12 @@ const VALUE = 0x80;
 const MOST_SPARSE_VALUE = 32;
 const MOST_SHORT_ZEROS = 64;
 const MOST_EQUAL = 4;
-/** A run more may be added before the string is found too long. */
+/** Spare capacity, because a run may be added before the string is found to be too long. */
 const SPARE_BYTES = 8;
-/** So many runs are looked at for equal neighbours after a change. */
+/** The number of runs after a change that are checked for merging with an equal adjacent run. */
 const RUNS_MERGED = 5;
 
-/** Is this string a HyperLogLog, as far as its length and its first bytes say? */
+/** Returns true if the string has the header and length of a HyperLogLog. */
 export function isHyperLogLog({ bytes, start, length }: ByteRange): boolean {
   if (length < HEADER_BYTES) return false;
   const isMagic =
@@ -45,18 +47,18 @@ export function isDense({ bytes, start }: ByteRange): boolean {
   return bytes[start + ENCODING_AT] === DENSE;
 }
 
-/** The value of a dense register; `from` is where registers begin. */
+/** Returns the value of a dense register. `from` is the offset of the first register. */
 export function denseRegister(bytes: Uint8Array, from: number, register: number): number {
   const bit = register * 6;
   const at = from + (bit >>> 3);
-  // behind the last register is no byte that counts
+  // For the last register, the second byte is out of range but its bits are masked off.
   return ((bytes[at] | (bytes[at + 1] << 8)) >>> (bit & 7)) & 63;
 }
 
-/** Adds to histogram[v] how many registers have the value v; false when the string is damaged. */
+/** Adds the number of registers with value v to histogram[v]. Returns false if the string is corrupted. */
 export function countValues({ bytes, start, end }: ByteRange, histogram: Int32Array): boolean {
   if (bytes[start + ENCODING_AT] === DENSE) {
-    // four registers are three bytes
+    // Three bytes hold four registers.
     for (let at = start + HEADER_BYTES; at < end; at += 3) {
       const word = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
       histogram[word & 63]++;
@@ -75,7 +77,10 @@ export function countValues({ bytes, start, end }: ByteRange, histogram: Int32Ar
   return register === REGISTERS;
 }
 
-/** Raises each of `highest`, a byte a register, to what it is in the string; false when that is damaged. */
+/**
+ * Merges the string's registers into `highest` (one byte per register), keeping the maximum. Returns false if the
+ * string is corrupted.
+ */
 export function uniteInto(highest: Uint8Array, { bytes, start, end }: ByteRange): boolean {
   let register = 0;
   if (bytes[start + ENCODING_AT] === DENSE) {
@@ -102,7 +107,7 @@ function raiseTo(highest: Uint8Array, register: number, value: number): void {
   if (value > highest[register]) highest[register] = value;
 }
 
-/** The runs of a sparse string as text: `z:n` and `Z:n` are zeros, `v:value,n` others. */
+/** Formats the runs of a sparse string: `z:n` and `Z:n` for zeros, `v:value,n` for other values. */
 export function describeRuns({ bytes, start, end }: ByteRange): string {
   const runs: string[] = [];
   for (let at = start + HEADER_BYTES; at < end; at += sizeOfRun(bytes[at])) {
@@ -129,34 +134,34 @@ function lengthOfRun(bytes: Uint8Array, at: number, end: number): number {
   return (((first & 63) << 8) | (at + 1 < end ? bytes[at + 1] : 0)) + 1;
 }
 
-/** By the first byte of a run: its length without what a second byte adds. */
+/** The length of a run, indexed by its first byte. A second byte adds to this length. */
 const LENGTHS = Int32Array.from({ length: 256 }, (_, first) =>
   lengthOfRun(Uint8Array.of(first), 0, 1),
 );
 
-/** `HYLL`, sparse, a count of 0 that is right, and one run of zeros. */
+/** An empty HyperLogLog: `HYLL`, sparse encoding, a valid cached count of 0, and one run of zeros. */
 const EMPTY = new Uint8Array(HEADER_BYTES + 2);
 EMPTY.set([0x48, 0x59, 0x4c, 0x4c, SPARSE]);
 EMPTY.set([LONG_ZEROS | 0x3f, 0xff], HEADER_BYTES);
 
-/** A HyperLogLog that may be changed: it is read where it lies in the keyspace, and copied before its first change. */
+/** A copy-on-write HyperLogLog. It is read in place in the keyspace and copied before the first change. */
 export class Registers {
   /** `bytes[start, start + length)` is the string. */
   bytes: Uint8Array = new Uint8Array(DENSE_BYTES + SPARE_BYTES);
   start = 0;
   length = 0;
-  /** The string is that of a key; else it is a new one. */
+  /** True if the string was loaded from a key, false if it is new. */
   isOfKey = false;
-  /** Registers that stand before this place in the string are as they were. */
+  /** The registers before this byte offset are unchanged. */
   changedFrom = 0;
-  /** A longer sparse string becomes dense. */
+  /** A sparse string that would exceed this length is converted to dense. */
   mostSparseBytes = 0;
-  /** What may be written to. */
+  /** The private, writable buffer. */
   #own = this.bytes;
-  /** Of `bytes`, where they are not its own. */
+  /** A view of `bytes` while `bytes` is not the private buffer. */
   #found: DataView = viewOf(this.#own);
 
-  /** That of an empty set. */
+  /** Resets to an empty HyperLogLog. */
   clear(): void {
     this.bytes = this.#own;
     this.start = 0;
@@ -166,7 +171,7 @@ export class Registers {
     this.changedFrom = HEADER_BYTES;
   }
 
-  /** The string that lies here, which must stay as it is until it is copied or done with. */
+  /** Refers to an existing string, which must not change until it is copied or no longer used. */
   load({ bytes, view, start, end }: ByteRange): void {
     this.#found = view;
     const length = end - start;
@@ -177,7 +182,7 @@ export class Registers {
     this.changedFrom = length;
   }
 
-  /** Copies the string to where it may be changed; what is after the first `from` bytes goes `by` bytes further. */
+  /** Copies the string to the private buffer and shifts the bytes after the first `from` by `by` bytes. */
   #copy(from: number, by: number): void {
     const { bytes, start, length } = this;
     if (bytes === this.#own) {
@@ -198,7 +203,7 @@ export class Registers {
     return this.bytes[this.start + ENCODING_AT] === DENSE;
   }
 
-  /** Where the string lies now. */
+  /** The current location of the string. */
   get range(): ByteRange {
     const { bytes, start, length } = this;
     const range = new ByteRange();
@@ -211,7 +216,7 @@ export class Registers {
     this.bytes[STALE_AT] |= STALE;
   }
 
-  /** Gives a register this value if it has a lower one; null when the string is damaged. */
+  /** Sets a register to `value` if that is higher. Returns whether it changed, or null if the string is corrupted. */
   raise(register: number, value: number): boolean | null {
     if (this.isDense) return this.#raiseDense(register, value);
     if (value > MOST_SPARSE_VALUE) return this.#raiseAsDense(register, value);
@@ -222,9 +227,9 @@ export class Registers {
     let first = 0;
     let count = 0;
     while (at < end) {
-      // without a branch on the kind of run, which no processor can foresee
+      // Avoid a branch on the kind of run, which the CPU cannot predict.
       const byte = bytes[at];
-      // nor by a table: the next run would wait for that
+      // Also avoid a table lookup, whose latency would delay the next iteration.
       const isLong = (((byte >> 6) ^ 1) - 1) >>> 31;
       count = LENGTHS[byte] + ((at + 1 < end ? bytes[at + 1] : 0) & -isLong);
       if (register < first + count) break;
@@ -244,8 +249,8 @@ export class Registers {
   }
 
   /**
-   * Puts three runs in the place of the one at `at`: so many as they were, one with `value`, and so many as they were.
-   * False when the string would be too long.
+   * Replaces the run at `at` with three runs: `before` registers with the old value, one with `value`, and `after` with
+   * the old value. Returns false if the string would become too long.
    */
   #split(at: number, old: number, before: number, value: number, after: number): boolean {
     const oldSize = sizeOfRun(this.bytes[this.start + at]);
@@ -259,7 +264,7 @@ export class Registers {
     return true;
   }
 
-  /** Writes a run, if it is not empty; returns where it ends. */
+  /** Writes a run unless it is empty. Returns the offset after it. */
   #putRun(at: number, value: number, count: number): number {
     if (count === 0) return at;
     const rest = count - 1;
@@ -273,7 +278,7 @@ export class Registers {
     return at + 1;
   }
 
-  /** Makes one run of neighbours with the same value, as far as one can hold them. */
+  /** Merges adjacent runs with the same value if they fit in one run. */
   #mergeFrom(from: number): void {
     const { bytes } = this;
     if (from < this.changedFrom) this.changedFrom = from;
@@ -311,7 +316,7 @@ export class Registers {
     return this.toDense() ? this.#raiseDense(register, value) : null;
   }
 
-  /** Makes it dense; false when the string is damaged. */
+  /** Converts to the dense encoding. Returns false if the string is corrupted. */
   toDense(): boolean {
     if (this.isDense) return true;
     const { bytes, start, length } = this;

@@ -1,4 +1,4 @@
-/** BLMOVE: LMOVE that waits for an element. */
+/** Implements BLMOVE, the blocking variant of LMOVE. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readEnd } from './find-list.ts';
@@ -17,7 +17,7 @@ export const blmove: CommandSpec = {
   group: 'list',
   since: '6.2.0',
   summary:
-    'Moves an element from an end of one list to an end of another, as soon as there is one.',
+    'Moves an element from either end of a list to either end of another, blocking while the source is empty.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'blocking'],
   categories: ['list', 'write'],

@@ -1,4 +1,4 @@
-/** BLMPOP: LMPOP that waits until one of the keys is there. */
+/** Implements BLMPOP, the blocking variant of LMPOP. */
 import { answerWithin } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popFirst, readPopFirst } from './pop-first.ts';
@@ -15,8 +15,8 @@ export const blmpop: CommandSpec = {
   arity: -5,
   group: 'list',
   since: '7.0.0',
-  summary: 'Takes elements off the first of these lists that has any, as soon as one has.',
-  complexity: 'O(N+M), N = keys, M = elements taken',
+  summary: 'Pops elements from the first non-empty list, blocking while all the lists are empty.',
+  complexity: 'O(N+M), N = keys, M = elements popped',
   flags: ['write', 'blocking'],
   categories: ['list', 'write'],
   keys: [

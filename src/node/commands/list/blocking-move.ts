@@ -1,11 +1,13 @@
-/** What BLMOVE and BRPOPLPUSH have in common. */
+/** Shared implementation of BLMOVE and BRPOPLPUSH, which wait for a list element and move it to another list. */
 import { answerWithin } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { moveElement } from './move-element.ts';
 
 const SOURCE = { from: 1, end: 2, type: 'list', orLost: false } as const;
 
-/** As {@link moveElement}, as soon as there is an element, within the seconds of argument `timeoutAt`. */
+/**
+ * Like {@link moveElement}, but blocks until the source has an element. Argument `timeoutAt` is the timeout in seconds.
+ */
 export function moveWhenThere(
   context: CommandContext,
   fromHead: boolean,
@@ -16,7 +18,9 @@ export function moveWhenThere(
   answerWithin(context, SOURCE, timeoutAt, tryAnswer, giveUp);
 }
 
-/** As Redis: one null for "nothing there" in EXEC, another for "nothing came". */
+/**
+ * As in Redis, replies with a null bulk string if the command cannot block (in EXEC), and with a null array on timeout.
+ */
 function giveUp({ reply, session }: CommandContext): void {
   if (!session.mayBlock) reply.null();
   else reply.nullArray();

@@ -1,4 +1,7 @@
-/** BLPOP and BRPOP: an element off the first of several lists that has any, as soon as one has. */
+/**
+ * Shared implementation of BLPOP and BRPOP, which pop an element from the first non-empty list and block while all are
+ * empty.
+ */
 import { answerWithin } from '#node/commands/blocked-command.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';

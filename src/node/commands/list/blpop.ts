@@ -1,4 +1,4 @@
-/** BLPOP: takes an element off the head of the first of several lists that has any; waits until one has. */
+/** Implements BLPOP, which pops the head of the first non-empty list and blocks while all are empty. */
 import {
   KEYS_THEN_TIMEOUT,
   KEYS_THEN_TIMEOUT_ARGUMENTS,
@@ -15,7 +15,7 @@ export const blpop: CommandSpec = {
   arity: -3,
   group: 'list',
   since: '2.0.0',
-  summary: 'Takes an element off the head of one of these lists, as soon as one has any.',
+  summary: 'Pops the head of the first non-empty list, blocking while all the lists are empty.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'blocking'],
   categories: ['list', 'write'],

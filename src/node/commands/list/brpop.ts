@@ -1,4 +1,4 @@
-/** BRPOP: takes an element off the tail of the first of several lists that has any; waits until one has. */
+/** Implements BRPOP, which pops the tail of the first non-empty list and blocks while all are empty. */
 import {
   KEYS_THEN_TIMEOUT,
   KEYS_THEN_TIMEOUT_ARGUMENTS,
@@ -15,7 +15,7 @@ export const brpop: CommandSpec = {
   arity: -3,
   group: 'list',
   since: '2.0.0',
-  summary: 'Takes an element off the tail of one of these lists, as soon as one has any.',
+  summary: 'Pops the tail of the first non-empty list, blocking while all the lists are empty.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'blocking'],
   categories: ['list', 'write'],

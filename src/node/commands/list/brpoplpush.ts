@@ -1,4 +1,4 @@
-/** BRPOPLPUSH: RPOPLPUSH that waits for an element; BLMOVE's older kin. */
+/** Implements BRPOPLPUSH, the blocking variant of RPOPLPUSH. It is deprecated in favor of BLMOVE. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { moveWhenThere } from './blocking-move.ts';
 
@@ -12,7 +12,7 @@ export const brpoplpush: CommandSpec = {
   group: 'list',
   since: '2.2.0',
   deprecated: { since: '6.2.0', replacedBy: '`BLMOVE` with the `RIGHT` and `LEFT` arguments' },
-  summary: 'Moves the last element of one list to the head of another, as soon as there is one.',
+  summary: 'Moves the tail of one list to the head of another, blocking while the source is empty.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'blocking'],
   categories: ['list', 'write'],

@@ -1,12 +1,9 @@
-/** Going to a key that must hold a list, and to ranges and ends of it. */
+/** Helpers for list commands that look up a list, resolve index ranges and write elements. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/**
- * Goes to the list that argument `keyAt` names. 'refused': the key holds another type, and the error has
- * been written.
- */
+/** Looks up the list named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */
 export function findList(context: CommandContext, keyAt: number): 'found' | 'none' | 'refused' {
   const { args, keyspace } = context;
   const type = keyspace.find(args.bytes, args.start(keyAt), args.end(keyAt));
@@ -16,19 +13,22 @@ export function findList(context: CommandContext, keyAt: number): 'found' | 'non
   return 'refused';
 }
 
-/** Where a range that is said to start at `start` (negative: from the end) starts in a list of `size`. */
+/** Resolves the start index of a range in a list of `size` elements. A negative index counts from the end. */
 export function rangeStart(start: number, size: number): number {
   if (start >= 0) return start;
   return start + size < 0 ? 0 : start + size;
 }
 
-/** The last place of a range that is said to stop at `stop`; below {@link rangeStart} when it is empty. */
+/** Resolves the inclusive stop index of a range. The result is below {@link rangeStart} if the range is empty. */
 export function rangeStop(stop: number, size: number): number {
   if (stop < 0) return stop + size;
   return stop < size ? stop : size - 1;
 }
 
-/** Writes `count` elements of the list found last as bulk strings: from place `from` on, or back from there. */
+/**
+ * Writes `count` elements of the most recently found list as bulk strings, moving forward or backward from index
+ * `from`.
+ */
 export function replyElements(
   { keyspace, reply }: CommandContext,
   from: number,
@@ -45,7 +45,7 @@ export function replyElements(
   }
 }
 
-/** Does argument `i` say LEFT (the head) or RIGHT (the tail)? */
+/** Parses argument `i` as LEFT (the head) or RIGHT (the tail). */
 export function readEnd(args: Arguments, i: number): 'head' | 'tail' | undefined {
   if (args.equalsIgnoreCase(i, 'LEFT')) return 'head';
   return args.equalsIgnoreCase(i, 'RIGHT') ? 'tail' : undefined;

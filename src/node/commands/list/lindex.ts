@@ -1,4 +1,4 @@
-/** LINDEX: the element at a place. */
+/** Implements LINDEX, which returns the list element at an index. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList } from './find-list.ts';
@@ -31,7 +31,7 @@ export const lindex: CommandSpec = {
   arity: 3,
   group: 'list',
   since: '1.0.0',
-  summary: 'The element at a position.',
+  summary: 'Returns the list element at an index.',
   complexity: 'O(N), N = elements from the nearer end',
   flags: ['readonly'],
   categories: ['list', 'read'],

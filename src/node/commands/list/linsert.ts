@@ -1,4 +1,4 @@
-/** LINSERT: puts an element before or after the first one that equals the pivot. */
+/** Implements LINSERT, which inserts an element before or after the first list element that equals a pivot. */
 import { equalBytes } from '#base/bytes.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -39,7 +39,7 @@ function run(context: CommandContext): void {
   reply.integer(size);
 }
 
-/** Place of the first element that equals argument `i`, -1 when there is none. */
+/** Returns the index of the first element that equals argument `i`, or -1. */
 function placeOf({ args, keyspace }: CommandContext, i: number): number {
   const { lists } = keyspace;
   const { element } = lists;
@@ -59,8 +59,8 @@ export const linsert: CommandSpec = {
   arity: 5,
   group: 'list',
   since: '2.2.0',
-  summary: 'Puts an element next to the first that equals a given one.',
-  complexity: 'O(N), N = elements up to that one',
+  summary: 'Inserts an element before or after the first list element that equals a pivot.',
+  complexity: 'O(N), N = elements before the pivot',
   flags: ['write', 'denyoom'],
   categories: ['list', 'write'],
   keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

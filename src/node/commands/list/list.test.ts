@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 
-/** The bulk strings of a flat reply. */
+/** Returns the bulk strings of a flat reply. */
 function items(reply: string): string[] {
   const lines = reply.split('\r\n');
   return lines.filter((_, i) => i > 0 && /^\$\d/.test(lines[i - 1]));
 }
 
-/** What a list is by the rules of Redis, on a plain array. */
+/** A reference model of a Redis list, backed by an array. */
 class Model {
   elements: string[] = [];
 
@@ -27,7 +27,9 @@ class Model {
   }
 }
 
-/** One random command on both; its name and arguments, our reply and the one that is right. */
+/**
+ * Runs one random command on the engine and the model. Returns the command, the actual reply and the expected reply.
+ */
 function step(engine: Engine, model: Model, random: Prng): [string[], string, string] {
   const element = `${'e'.repeat(random.chance(0.02) ? 5000 : 1)}${random.below(12)}`;
   const place = random.below(model.elements.length + 4) - 2;
@@ -89,7 +91,7 @@ function step(engine: Engine, model: Model, random: Prng): [string[], string, st
   }
 }
 
-test('any sequence of changes leaves what a plain array would hold', () => {
+test('random sequences of list commands match an array model', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const engine = new Engine();
     const model = new Model();
@@ -111,7 +113,7 @@ test('any sequence of changes leaves what a plain array would hold', () => {
   }
 });
 
-test('a list is a listpack up to 8 KiB and one again below half of that', () => {
+test('a list is a listpack up to 8 KiB, and converts back below half of that', () => {
   const engine = new Engine();
   const encoding = (): string => engine.call('OBJECT', 'ENCODING', 'l').split('\r\n')[1];
   engine.call('RPUSH', 'l', 'x'.repeat(4000));
@@ -124,7 +126,7 @@ test('a list is a listpack up to 8 KiB and one again below half of that', () => 
   expect(encoding()).toBe('listpack');
 });
 
-test('one element that moves within its list keeps the key and its expiry', () => {
+test('rotating a one-element list keeps the key and its expiry', () => {
   const engine = new Engine();
   engine.call('RPUSH', 'l', 'a');
   engine.call('PEXPIRE', 'l', '5000');
@@ -132,13 +134,13 @@ test('one element that moves within its list keeps the key and its expiry', () =
   expect(engine.call('RPOPLPUSH', 'l', 'l')).toBe('$1\r\na\r\n');
   expect(engine.call('PTTL', 'l')).toBe(':5000\r\n');
   expect(engine.call('LRANGE', 'l', '0', '-1')).toBe('*1\r\n$1\r\na\r\n');
-  // more than half of what a listpack holds
+  // The element is larger than half of the listpack limit.
   engine.call('RPUSH', 'long', 'x'.repeat(5000));
   engine.call('LMOVE', 'long', 'long', 'LEFT', 'LEFT');
   expect(engine.call('OBJECT', 'ENCODING', 'long')).toBe('$8\r\nlistpack\r\n');
 });
 
-test('the key goes with its last element', () => {
+test('removing the last element deletes the key', () => {
   const lines = [
     ['LPOP', 'l'],
     ['RPOP', 'l', '5'],
@@ -158,7 +160,7 @@ test('the key goes with its last element', () => {
   expect(engine.call('EXISTS', 'l')).toBe(':1\r\n');
 });
 
-test('what is moved to another list is the same bytes, however long', () => {
+test('LMOVE preserves the bytes of a long element', () => {
   const engine = new Engine();
   const long = 'z'.repeat(100_000);
   engine.call('RPUSH', '{l}1', 'a', long);
@@ -166,7 +168,7 @@ test('what is moved to another list is the same bytes, however long', () => {
   expect(engine.call('LRANGE', '{l}2', '0', '-1')).toBe(`*1\r\n$100000\r\n${long}\r\n`);
 });
 
-test('LMPOP takes from the first list that is there, and refuses another type before it', () => {
+test('LMPOP pops from the first existing list, and fails if an earlier key has another type', () => {
   const engine = new Engine();
   engine.call('RPUSH', '{l}2', 'a', 'b', 'c');
   const reply = engine.call('LMPOP', '2', '{l}1', '{l}2', 'RIGHT', 'COUNT', '2');

@@ -1,4 +1,4 @@
-/** LLEN: how many elements there are. */
+/** Implements LLEN, which counts the elements of a list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
@@ -13,7 +13,7 @@ export const llen: CommandSpec = {
   arity: 2,
   group: 'list',
   since: '1.0.0',
-  summary: 'How many elements a list has.',
+  summary: 'Counts the elements of a list.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['list', 'read'],

@@ -1,4 +1,4 @@
-/** LMOVE: takes an element from an end of a list and puts it at an end of another. */
+/** Implements LMOVE, which moves an element from either end of a list to either end of another. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { readEnd } from './find-list.ts';
@@ -16,7 +16,7 @@ export const lmove: CommandSpec = {
   arity: 5,
   group: 'list',
   since: '6.2.0',
-  summary: 'Moves an element from an end of one list to an end of another.',
+  summary: 'Moves an element from either end of a list to either end of another.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['list', 'write'],

@@ -1,4 +1,4 @@
-/** LMPOP: takes elements from an end of the first of several lists that is there. */
+/** Implements LMPOP, which pops elements from the first non-empty list among several keys. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popFirst, readPopFirst } from './pop-first.ts';
 
@@ -12,8 +12,8 @@ export const lmpop: CommandSpec = {
   arity: -4,
   group: 'list',
   since: '7.0.0',
-  summary: 'Takes elements off the first of these lists that has any.',
-  complexity: 'O(N+M), N = keys, M = elements taken',
+  summary: 'Pops elements from the first non-empty list among the given keys.',
+  complexity: 'O(N+M), N = keys, M = elements popped',
   flags: ['write'],
   categories: ['list', 'write'],
   keys: [

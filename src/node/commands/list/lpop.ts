@@ -1,4 +1,4 @@
-/** LPOP: takes elements from the head of a list. */
+/** Implements LPOP, which removes and returns elements from the head of a list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popElements } from './pop-elements.ts';
 
@@ -11,8 +11,8 @@ export const lpop: CommandSpec = {
   arity: -2,
   group: 'list',
   since: '1.0.0',
-  summary: 'Takes elements off the head of a list.',
-  complexity: 'O(N), N = elements taken',
+  summary: 'Removes and returns elements from the head of a list.',
+  complexity: 'O(N), N = elements popped',
   flags: ['write', 'fast'],
   categories: ['list', 'write'],
   keys: [

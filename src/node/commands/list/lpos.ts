@@ -1,4 +1,4 @@
-/** LPOS: at which places an element is. */
+/** Implements LPOS, which returns the indexes of matching list elements. */
 import { equalBytes } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -8,15 +8,15 @@ import { findList } from './find-list.ts';
 const LEAST_RANK = -0x7fff_ffff_ffff_ffffn;
 
 interface Options {
-  /** The first match that counts, from 1; negative: searched from the tail. */
+  /** The 1-based number of the first match to return. A negative rank searches from the tail. */
   rank: number;
-  /** Matches wanted, 0 for all; -1: one, replied outside of an array. */
+  /** The number of matches to return. 0 means all; -1 means one, returned without an array. */
   count: number;
-  /** Elements to look at, 0 for all. */
+  /** The maximum number of elements to compare. 0 means all. */
   most: number;
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(context: CommandContext): Options | null {
   const options: Options = { rank: 1, count: -1, most: 0 };
   for (let i = 3; i < context.args.count; i += 2) {
@@ -28,7 +28,7 @@ function readOptions(context: CommandContext): Options | null {
   return options;
 }
 
-/** Reads the option of argument `i`; an error's text, or null. */
+/** Parses the option at argument `i`. Returns an error message, or null on success. */
 function readOption(args: Arguments, i: number, options: Options): string | null {
   if (i + 1 === args.count) return ERRORS.syntax;
   const value = args.clampedInteger(i + 1);
@@ -63,7 +63,7 @@ function run(context: CommandContext): void {
   else reply.array(0);
 }
 
-/** Writes the places where the list found last has argument 2. */
+/** Writes the indexes at which the most recently found list contains argument 2. */
 function replyPlaces({ args, keyspace, reply }: CommandContext, options: Options): void {
   const { lists } = keyspace;
   const { element, size } = lists;
@@ -96,8 +96,8 @@ export const lpos: CommandSpec = {
   arity: -3,
   group: 'list',
   since: '6.0.6',
-  summary: 'Where elements that equal a given one stand.',
-  complexity: 'O(N), N = elements looked at; RANK, COUNT and MAXLEN make them fewer',
+  summary: 'Returns the indexes of the list elements that equal a value.',
+  complexity: 'O(N), N = elements compared; RANK, COUNT and MAXLEN can reduce N',
   flags: ['readonly'],
   categories: ['list', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

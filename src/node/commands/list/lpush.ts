@@ -1,4 +1,4 @@
-/** LPUSH: puts elements at the head of a list. */
+/** Implements LPUSH, which adds elements at the head of a list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { pushElements } from './push-elements.ts';
 

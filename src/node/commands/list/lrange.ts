@@ -1,4 +1,4 @@
-/** LRANGE: the elements from one place to another. */
+/** Implements LRANGE, which returns the list elements between two indexes. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList, rangeStart, rangeStop, replyElements } from './find-list.ts';
@@ -29,8 +29,8 @@ export const lrange: CommandSpec = {
   arity: 4,
   group: 'list',
   since: '1.0.0',
-  summary: 'Elements from one position to another.',
-  complexity: 'O(S+N), S = elements from the nearer end to the first, N = those returned',
+  summary: 'Returns the list elements between two indexes.',
+  complexity: 'O(S+N), S = distance of the start from the nearer end, N = elements returned',
   flags: ['readonly'],
   categories: ['list', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** LREM: removes elements that equal one. */
+/** Implements LREM, which removes the list elements that equal a value. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -41,7 +41,7 @@ export const lrem: CommandSpec = {
   arity: 4,
   group: 'list',
   since: '1.0.0',
-  summary: 'Removes elements that equal a given one.',
+  summary: 'Removes list elements that equal a value.',
   complexity: 'O(N), N = elements of the list',
   flags: ['write'],
   categories: ['list', 'write'],

@@ -1,4 +1,4 @@
-/** LSET: puts another element at a place. */
+/** Implements LSET, which replaces the list element at an index. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -34,7 +34,7 @@ export const lset: CommandSpec = {
   arity: 4,
   group: 'list',
   since: '1.0.0',
-  summary: 'Puts another element at a position.',
+  summary: 'Replaces the list element at an index.',
   complexity: 'O(N), N = elements from the nearer end',
   flags: ['write', 'denyoom'],
   categories: ['list', 'write'],

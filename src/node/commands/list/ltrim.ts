@@ -1,4 +1,4 @@
-/** LTRIM: keeps the elements from one place to another. */
+/** Implements LTRIM, which removes the list elements outside an index range. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -33,7 +33,7 @@ function trim({ args, keyspace }: CommandContext, start: number, stop: number): 
     keyspace.delete(bytes, keyStart, keyEnd);
     return;
   }
-  // the tail first: the places before it stay what they are
+  // Trim the tail first, so that the earlier indexes stay valid.
   if (last < size - 1) lists.removeRange(bytes, keyStart, keyEnd, last + 1, size - 1 - last);
   if (first > 0) lists.removeRange(bytes, keyStart, keyEnd, 0, first);
 }
@@ -43,7 +43,7 @@ export const ltrim: CommandSpec = {
   arity: 4,
   group: 'list',
   since: '1.0.0',
-  summary: 'Keeps the elements from one position to another alone.',
+  summary: 'Removes the list elements outside an index range.',
   complexity: 'O(N), N = elements removed',
   flags: ['write'],
   categories: ['list', 'write'],

@@ -1,12 +1,12 @@
-/** What LMOVE, RPOPLPUSH and those of their kind that wait have in common. */
+/** Moves an element between lists, for LMOVE, RPOPLPUSH and their blocking variants. */
 import { sameKey } from '#node/commands/generic/move-key.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
 /**
- * Takes the element at an end of the list of argument 1 and puts it at an end of the list of argument 2. Answers, also
- * that a key is of another type, and returns true; false when there is no list to take from.
+ * Moves an element from the list in argument 1 to the list in argument 2. Returns true after writing a reply, which may
+ * be a type error. Returns false without a reply if the source does not exist.
  */
 export function moveElement(context: CommandContext, fromHead: boolean, toHead: boolean): boolean {
   const { args, keyspace, reply } = context;
@@ -29,14 +29,14 @@ export function moveElement(context: CommandContext, fromHead: boolean, toHead: 
   const toStart = args.start(2);
   const toEnd = args.end(2);
   if (!same) {
-    // in this order, a push that finds no memory loses nothing
+    // Push first, so that the element is not lost if the push runs out of memory.
     lists.push(bytes, toStart, toEnd, toHead, scratch.bytes, 0, scratch.length);
     lists.pop(bytes, start, end, fromHead);
   } else if (size === 1) {
-    // nothing moves, but it counts as a change as in Redis
+    // Nothing moves, but the key counts as changed, as in Redis.
     keyspace.setExpiry(bytes, start, end, keyspace.expiresAtMs);
   } else {
-    // pushed first, it might be too much for a listpack for a moment
+    // Pop first, because pushing first could briefly exceed the listpack limit.
     lists.pop(bytes, start, end, fromHead);
     lists.push(bytes, toStart, toEnd, toHead, scratch.bytes, 0, scratch.length);
   }

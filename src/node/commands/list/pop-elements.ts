@@ -1,11 +1,11 @@
-/** What LPOP and RPOP have in common, and what LMPOP shares with them. */
+/** Pops elements from either end of a list, for LPOP, RPOP and LMPOP. */
 import { replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findList, replyElements } from './find-list.ts';
 
-/** Takes one element, or as many as argument 2 says, from an end of the list. */
+/** Pops one element, or the count in argument 2, from one end of the list. */
 export function popElements(context: CommandContext, atHead: boolean, command: string): void {
   const { args, reply } = context;
   if (args.count === 2) {
@@ -44,8 +44,8 @@ function popElement(context: CommandContext, atHead: boolean): void {
 }
 
 /**
- * Takes up to `count` (at least one) elements from an end of the list found last, whose key is argument
- * `keyAt`, and writes them as an array, from that end on.
+ * Pops up to `count` elements (at least one) from the most recently found list, whose key is argument `keyAt`. Writes
+ * them as an array in the order in which they were popped.
  */
 export function popRange(
   context: CommandContext,

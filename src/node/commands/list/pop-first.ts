@@ -1,4 +1,4 @@
-/** What LMPOP and BLMPOP do: elements leave the first of several lists that is there. */
+/** Shared implementation of LMPOP and BLMPOP, which pop elements from the first non-empty list among several keys. */
 import { readKeysEnd, readPopCount } from '#node/commands/pop-from-first.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -6,14 +6,17 @@ import { findList, readEnd } from './find-list.ts';
 import { popRange } from './pop-elements.ts';
 
 export interface PopFirst {
-  /** Arguments `from` up to, not including, `end` are the keys. */
+  /** The keys are the arguments from `from` (inclusive) to `end` (exclusive). */
   readonly from: number;
   readonly end: number;
   readonly atHead: boolean;
   readonly count: number;
 }
 
-/** Reads all from the number of keys, argument `countAt`, on; undefined with the error written. */
+/**
+ * Parses the arguments, starting with the key count at `countAt`. Writes an error and returns undefined if they are
+ * invalid.
+ */
 export function readPopFirst(context: CommandContext, countAt: number): PopFirst | undefined {
   const { args, reply } = context;
   const end = readKeysEnd(context, countAt);
@@ -28,7 +31,10 @@ export function readPopFirst(context: CommandContext, countAt: number): PopFirst
   return { from: countAt + 1, end, atHead: side === 'head', count };
 }
 
-/** Answers, also that a key is of another type, and returns true; false when no key is there. */
+/**
+ * Returns true after writing a reply, which may be a type error. Returns false without a reply if none of the keys
+ * exists.
+ */
 export function popFirst(context: CommandContext, { from, end, atHead, count }: PopFirst): boolean {
   const { given, reply } = context;
   for (let keyAt = from; keyAt < end; keyAt++) {

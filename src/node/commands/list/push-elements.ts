@@ -1,9 +1,9 @@
-/** What LPUSH, RPUSH, LPUSHX and RPUSHX have in common. */
+/** Shared implementation of LPUSH, RPUSH, LPUSHX and RPUSHX, which add elements at one end of a list. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findList } from './find-list.ts';
 
-/** Puts arguments 2 and on, one after the other, at an end of the list, which `ifThere` must exist. */
+/** Pushes the arguments from index 2 onward, in order. If `ifThere` is true, does nothing unless the list exists. */
 export function pushElements(context: CommandContext, atHead: boolean, ifThere: boolean): void {
   const { args, keyspace, reply } = context;
   const found = findList(context, 1);

@@ -1,4 +1,4 @@
-/** RPOP: takes elements from the tail of a list. */
+/** Implements RPOP, which removes and returns elements from the tail of a list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popElements } from './pop-elements.ts';
 
@@ -11,8 +11,8 @@ export const rpop: CommandSpec = {
   arity: -2,
   group: 'list',
   since: '1.0.0',
-  summary: 'Takes elements off the tail of a list.',
-  complexity: 'O(N), N = elements taken',
+  summary: 'Removes and returns elements from the tail of a list.',
+  complexity: 'O(N), N = elements popped',
   flags: ['write', 'fast'],
   categories: ['list', 'write'],
   keys: [

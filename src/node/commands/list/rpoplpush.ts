@@ -1,4 +1,6 @@
-/** RPOPLPUSH: takes the last element of a list and puts it at the head of another; LMOVE's older kin. */
+/**
+ * Implements RPOPLPUSH, which moves the tail of one list to the head of another. It is deprecated in favor of LMOVE.
+ */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { moveElement } from './move-element.ts';
 

@@ -1,4 +1,4 @@
-/** RPUSH: puts elements at the tail of a list. */
+/** Implements RPUSH, which adds elements at the tail of a list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { pushElements } from './push-elements.ts';
 

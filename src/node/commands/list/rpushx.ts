@@ -1,4 +1,4 @@
-/** RPUSHX: puts elements at the tail of a list that is there. */
+/** Implements RPUSHX, which adds elements at the tail of an existing list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { pushElements } from './push-elements.ts';
 
@@ -11,7 +11,7 @@ export const rpushx: CommandSpec = {
   arity: -3,
   group: 'list',
   since: '2.2.0',
-  summary: 'RPUSH, but only to a list that is there.',
+  summary: 'Adds elements at the tail of a list if the list exists.',
   complexity: 'O(N), N = elements given',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['list', 'write'],

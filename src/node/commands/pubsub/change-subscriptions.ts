@@ -1,4 +1,7 @@
-/** The commands that subscribe and unsubscribe: a confirmation for each name, in RESP3 as a push. */
+/**
+ * Shared implementation of the subscribe and unsubscribe commands. Each name gets a confirmation, which is a push in
+ * RESP3.
+ */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { writeConfirmation } from '#node/pubsub/message.ts';
@@ -21,7 +24,7 @@ export function subscribeTo(kind: SubscriptionKind, context: CommandContext): vo
   }
 }
 
-/** Ends the subscriptions to the arguments, or all of the kind. */
+/** Unsubscribes from the arguments or, if there are none, from all subscriptions of this kind. */
 export function unsubscribeFrom(kind: SubscriptionKind, context: CommandContext): void {
   const { args, session } = context;
   session.orderPushes();

@@ -1,4 +1,4 @@
-/** PSUBSCRIBE: messages of channels whose names fit come from now on. */
+/** Implements PSUBSCRIBE, which subscribes to all channels that match a pattern. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { subscribeTo } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const psubscribe: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '2.0.0',
-  summary: 'Listens to all channels whose names fit a pattern.',
+  summary: 'Subscribes the connection to all channels that match the given patterns.',
   complexity: 'O(N), N = patterns',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

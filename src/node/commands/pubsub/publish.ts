@@ -1,4 +1,4 @@
-/** PUBLISH: a message to whoever listens to the channel, on any node. */
+/** Implements PUBLISH, which sends a message to the subscribers of a channel on all members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ args, reply, node }: CommandContext): void {
@@ -10,8 +10,9 @@ export const publish: CommandSpec = {
   arity: 3,
   group: 'pubsub',
   since: '2.0.0',
-  summary: 'Sends a message to those who listen to a channel, and says how many do at this node.',
-  complexity: 'O(N+M), N = listeners, M = patterns in use',
+  summary:
+    'Sends a message to the subscribers of a channel and returns the number of receivers on this member.',
+  complexity: 'O(N+M), N = subscribers, M = patterns in use',
   flags: ['pubsub', 'loading', 'stale', 'fast'],
   categories: ['pubsub'],
   keys: [],

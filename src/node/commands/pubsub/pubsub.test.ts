@@ -12,13 +12,13 @@ function setUp(channel = 'c'): { host: TestHost; subscriber: TestClient; publish
   return { host, subscriber, publisher: host.connect() };
 }
 
-test('a message of who has written nothing waits for nothing', () => {
+test('a message is delivered immediately if the publisher has no pending write', () => {
   const { subscriber, publisher } = setUp();
   expect(publisher.send('publish', 'c', 'm')).toBe(':1\r\n');
   expect(subscriber.connection.take()).toBe(message('c', 'm'));
 });
 
-test('W10: a message waits for the earlier writes of its connection, and replies leave before it', () => {
+test("W10: a message waits for the publisher's earlier writes and does not delay the subscriber's replies", () => {
   const { host, subscriber, publisher } = setUp();
   publisher.send('set', 'k', 'v');
   expect(publisher.send('publish', 'c', 'm')).toBe('');
@@ -29,7 +29,7 @@ test('W10: a message waits for the earlier writes of its connection, and replies
   expect(subscriber.connection.take()).toBe(message('c', 'm'));
 });
 
-test('messages of any length stay as they are while they wait', () => {
+test('pending messages of any length are delivered intact', () => {
   const { host, subscriber, publisher } = setUp();
   publisher.send('set', 'k', 'v');
   const texts = Array.from({ length: 300 }, (_, i) => String.fromCharCode(97 + (i % 26)).repeat(i));
@@ -38,7 +38,7 @@ test('messages of any length stay as they are while they wait', () => {
   expect(subscriber.connection.take()).toBe(texts.map((text) => message('c', text)).join(''));
 });
 
-test('W10: in EXEC a message waits for all that the unit reads and writes, also after it', () => {
+test('W10: a message published in EXEC waits for all reads and writes of the transaction, including later ones', () => {
   for (const other of [
     ['get', 'k'],
     ['set', 'new', 'v'],
@@ -52,7 +52,7 @@ test('W10: in EXEC a message waits for all that the unit reads and writes, also 
   }
 });
 
-test('what was published before UNSUBSCRIBE comes before its confirmation, what comes later not at all', () => {
+test('messages published before UNSUBSCRIBE precede its confirmation, and later ones are not delivered', () => {
   const { host, subscriber, publisher } = setUp();
   publisher.send('set', 'k', 'v');
   publisher.send('publish', 'c', 'before');
@@ -64,7 +64,7 @@ test('what was published before UNSUBSCRIBE comes before its confirmation, what 
   expect(subscriber.connection.take()).toBe(`${message('c', 'before')}${confirmation}$-1\r\n`);
 });
 
-test('no message comes before the confirmation of its subscription', () => {
+test('no message is delivered before the subscription is confirmed', () => {
   const { host, publisher } = setUp();
   const late = host.connect();
   late.send('set', 'k', 'v');
@@ -75,7 +75,7 @@ test('no message comes before the confirmation of its subscription', () => {
   expect(late.connection.take()).toMatch(/^\+OK\r\n\*3\r\n\$9\r\nsubscribe[^]*message/);
 });
 
-test('who may no longer listen to a channel of his is closed; others stay', () => {
+test('an ACL change disconnects only the subscribers that lose access to a channel', () => {
   const { host, subscriber } = setUp('news:1');
   const others = [host.connect(), host.connect(), host.connect()];
   others[0].send('psubscribe', 'news:*');
@@ -86,7 +86,7 @@ test('who may no longer listen to a channel of his is closed; others stay', () =
   expect(states).toEqual(['open', 'open', 'destroyed', 'destroyed']);
 });
 
-test('a shard channel whose slot leaves is lost, and its subscribers are told', () => {
+test('subscribers of a shard channel are unsubscribed and notified when its slot migrates', () => {
   const { host, publisher } = setUp();
   const subscriber = host.connect();
   subscriber.send('ssubscribe', 'a');
@@ -97,7 +97,7 @@ test('a shard channel whose slot leaves is lost, and its subscribers are told', 
   expect(publisher.send('pubsub', 'shardchannels')).toBe('*1\r\n$1\r\nb\r\n');
 });
 
-test('CLIENT LIST shows what a connection is subscribed to, and finds it by its type', () => {
+test('CLIENT LIST shows subscription counts and filters by the pubsub type', () => {
   const { subscriber, publisher } = setUp();
   subscriber.send('psubscribe', 'a*', 'b*');
   const list = publisher.send('client', 'list', 'type', 'pubsub');
@@ -105,7 +105,7 @@ test('CLIENT LIST shows what a connection is subscribed to, and finds it by its 
   expect(list).toMatch(/ flags=P db=0 sub=1 psub=2 ssub=0 /);
 });
 
-test('subscriptions end where there is no room for them, and give it back', () => {
+test('subscriptions over the limit are rejected, and unsubscribing frees capacity', () => {
   const { subscriber } = setUp();
   const names = Array.from({ length: 3000 }, (_, at) => `channel:${at}`);
   const refusal = /^-ERR too many subscriptions/;

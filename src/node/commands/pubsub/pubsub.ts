@@ -1,4 +1,4 @@
-/** PUBSUB: what the connections of this node are subscribed to. */
+/** Implements PUBSUB, which reports the subscriptions of this member's connections. */
 import { latin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import { helpOf } from '#node/commands/help.ts';
@@ -39,7 +39,7 @@ const channels: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '2.8.0',
-  summary: 'Channels that somebody listens to.',
+  summary: 'Lists the channels that have subscribers on this member.',
   complexity: 'O(N), N = channels in use',
   flags: ['pubsub', 'loading', 'stale'],
   categories: ['pubsub'],
@@ -54,7 +54,7 @@ const numpat: CommandSpec = {
   arity: 2,
   group: 'pubsub',
   since: '2.8.0',
-  summary: 'How many different patterns are listened by.',
+  summary: 'Counts the distinct patterns that have subscribers on this member.',
   complexity: 'O(1)',
   flags: ['pubsub', 'loading', 'stale'],
   categories: ['pubsub'],
@@ -68,7 +68,8 @@ const numsub: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '2.8.0',
-  summary: 'How many listen to each of these channels, those by patterns left out.',
+  summary:
+    'Counts the subscribers of each given channel on this member, excluding pattern subscriptions.',
   complexity: 'O(N), N = channels given',
   flags: ['pubsub', 'loading', 'stale'],
   categories: ['pubsub'],
@@ -83,7 +84,7 @@ const shardchannels: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '7.0.0',
-  summary: 'Shard channels that somebody listens to.',
+  summary: 'Lists the shard channels that have subscribers on this member.',
   complexity: 'O(N), N = shard channels in use',
   flags: ['pubsub', 'loading', 'stale'],
   categories: ['pubsub'],
@@ -98,7 +99,7 @@ const shardnumsub: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '7.0.0',
-  summary: 'How many listen to each of these shard channels.',
+  summary: 'Counts the subscribers of each given shard channel on this member.',
   complexity: 'O(N), N = shard channels given',
   flags: ['pubsub', 'loading', 'stale'],
   categories: ['pubsub'],
@@ -115,15 +116,15 @@ const help = helpOf({
   categories: [],
   lines: [
     'CHANNELS [<pattern>]',
-    '    Channels that somebody listens to.',
+    '    List the channels that have subscribers.',
     'NUMPAT',
-    '    How many different patterns are listened by.',
+    '    Count the distinct patterns that have subscribers.',
     'NUMSUB [<channel> ...]',
-    '    How many listen to each of these channels, those by patterns left out.',
+    '    Count the subscribers of each channel, excluding pattern subscriptions.',
     'SHARDCHANNELS [<pattern>]',
-    '    Shard channels that somebody listens to.',
+    '    List the shard channels that have subscribers.',
     'SHARDNUMSUB [<shardchannel> ...]',
-    '    How many listen to each of these shard channels.',
+    '    Count the subscribers of each shard channel.',
   ],
 });
 
@@ -132,8 +133,8 @@ export const pubsub: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '2.8.0',
-  summary: 'What the connections of this node listen to.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that report the subscriptions on this member.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -1,4 +1,4 @@
-/** PUNSUBSCRIBE: ends PSUBSCRIBE for these patterns, or for all. */
+/** Implements PUNSUBSCRIBE, which ends pattern subscriptions. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { unsubscribeFrom } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const punsubscribe: CommandSpec = {
   arity: -1,
   group: 'pubsub',
   since: '2.0.0',
-  summary: 'Ends listening by these patterns, or by all.',
+  summary: 'Unsubscribes the connection from the given patterns, or from all patterns.',
   complexity: 'O(N), N = patterns',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

@@ -1,4 +1,4 @@
-/** SPUBLISH: a message to whoever listens to the shard channel, on the nodes of its shard. */
+/** Implements SPUBLISH, which sends a message to the subscribers of a shard channel on the members of its shard. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ args, reply, node }: CommandContext): void {
@@ -11,7 +11,7 @@ export const spublish: CommandSpec = {
   group: 'pubsub',
   since: '7.0.0',
   summary:
-    'Sends a message to those who listen to a shard channel, and says how many do at this node.',
+    'Sends a message to the subscribers of a shard channel and returns the number of receivers on this member.',
   complexity: 'O(N), N = listeners',
   flags: ['pubsub', 'loading', 'stale', 'fast'],
   categories: ['pubsub'],

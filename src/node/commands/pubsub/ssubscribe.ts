@@ -1,4 +1,4 @@
-/** SSUBSCRIBE: messages of these shard channels come from now on. */
+/** Implements SSUBSCRIBE, which subscribes to shard channels. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { subscribeTo } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const ssubscribe: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '7.0.0',
-  summary: 'Listens to channels of the shard that owns their slot.',
+  summary: 'Subscribes the connection to shard channels whose slot this shard owns.',
   complexity: 'O(N), N = shard channels',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

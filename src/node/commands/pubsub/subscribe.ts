@@ -1,4 +1,4 @@
-/** SUBSCRIBE: messages of these channels come from now on. */
+/** Implements SUBSCRIBE, which subscribes to channels. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { subscribeTo } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const subscribe: CommandSpec = {
   arity: -2,
   group: 'pubsub',
   since: '2.0.0',
-  summary: 'Listens to channels.',
+  summary: 'Subscribes the connection to the given channels.',
   complexity: 'O(N), N = channels',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

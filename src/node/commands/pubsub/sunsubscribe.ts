@@ -1,4 +1,4 @@
-/** SUNSUBSCRIBE: messages of these shard channels, or of all, come no more. */
+/** Implements SUNSUBSCRIBE, which ends shard channel subscriptions. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { unsubscribeFrom } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const sunsubscribe: CommandSpec = {
   arity: -1,
   group: 'pubsub',
   since: '7.0.0',
-  summary: 'Listens to these shard channels no more, or to none.',
+  summary: 'Unsubscribes the connection from the given shard channels, or from all shard channels.',
   complexity: 'O(N), N = shard channels',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

@@ -1,4 +1,4 @@
-/** UNSUBSCRIBE: messages of these channels, or of all, come no more. */
+/** Implements UNSUBSCRIBE, which ends channel subscriptions. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { unsubscribeFrom } from './change-subscriptions.ts';
 
@@ -7,7 +7,7 @@ export const unsubscribe: CommandSpec = {
   arity: -1,
   group: 'pubsub',
   since: '2.0.0',
-  summary: 'Listens to these channels no more, or to none.',
+  summary: 'Unsubscribes the connection from the given channels, or from all channels.',
   complexity: 'O(N), N = channels',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   categories: ['pubsub'],

@@ -1,10 +1,10 @@
-/** What EVAL, FCALL and their variants have in common: `name-or-text numkeys key… arg…`. */
+/** The command spec and argument parsing shared by EVAL, FCALL and their variants: `name-or-text numkeys key… arg…`. */
 import type { CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 export const FIRST_KEY = 3;
 
-/** The number of keys, argument 2. Answers an error and returns undefined when it is none. */
+/** Parses the key count in argument 2. Writes an error and returns undefined if it is invalid. */
 export function keyCountArgument(
   { args, reply }: CommandContext,
   notInteger: string = ERRORS.notInteger,
@@ -18,9 +18,9 @@ export function keyCountArgument(
 }
 
 interface Call extends Pick<CommandSpec, 'name' | 'since' | 'summary' | 'complexity' | 'run'> {
-  /** What the first argument is. */
+  /** The name of the first argument, for COMMAND DOCS. */
   readonly called: string;
-  /** What is called may not write. */
+  /** The script or function may not write. */
   readonly readOnly: boolean;
   readonly notes: string;
 }

@@ -1,4 +1,4 @@
-/** EVAL, EVALSHA and the variants that only read: a Lua script, as one unit. */
+/** Implements EVAL, EVALSHA and their read-only variants, which run a Lua script as one execution unit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { callSpec, FIRST_KEY, keyCountArgument } from './call-spec.ts';
@@ -37,9 +37,9 @@ function specOf({ byHash, ...variant }: Variant): CommandSpec {
   const { readOnly } = variant;
   return callSpec({
     ...variant,
-    complexity: 'that of the script',
+    complexity: 'varies with the script',
     called: byHash ? 'sha1' : 'script',
-    notes: 'A script may use other keys of the same slot, though it should name all.',
+    notes: 'A script should declare all its keys, but may use other keys in the same slot.',
     run: byHash ? runKnown(readOnly) : runText(readOnly),
   });
 }
@@ -47,7 +47,7 @@ function specOf({ byHash, ...variant }: Variant): CommandSpec {
 export const evalText = specOf({
   name: 'eval',
   since: '2.6.0',
-  summary: 'Runs a Lua script.',
+  summary: 'Runs a Lua script atomically.',
   byHash: false,
   readOnly: false,
 });
@@ -63,7 +63,7 @@ export const evalReadOnly = specOf({
 export const evalSha = specOf({
   name: 'evalsha',
   since: '2.6.0',
-  summary: 'Runs a Lua script that this node knows, by its SHA-1.',
+  summary: 'Runs a cached Lua script, identified by its SHA-1.',
   byHash: true,
   readOnly: false,
 });
@@ -71,7 +71,7 @@ export const evalSha = specOf({
 export const evalShaReadOnly = specOf({
   name: 'evalsha_ro',
   since: '7.0.0',
-  summary: 'Runs a known Lua script, by its SHA-1, that may not write.',
+  summary: 'Runs a cached Lua script, identified by its SHA-1, and does not allow it to write.',
   byHash: true,
   readOnly: true,
 });

@@ -1,4 +1,4 @@
-/** FCALL and FCALL_RO: a function of a library, as one unit. */
+/** Implements FCALL and FCALL_RO, which run a library function as one execution unit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { callSpec, FIRST_KEY, keyCountArgument } from './call-spec.ts';
@@ -21,11 +21,14 @@ function specOf(readOnly: boolean): CommandSpec {
   return callSpec({
     name: readOnly ? 'fcall_ro' : 'fcall',
     since: '7.0.0',
-    summary: readOnly ? 'Calls a function that may not write.' : 'Calls a function of a library.',
-    complexity: 'that of the function',
+    summary: readOnly
+      ? 'Runs a function from a loaded library and does not allow it to write.'
+      : 'Runs a function from a loaded library atomically.',
+    complexity: 'varies with the function',
     called: 'function',
     readOnly,
-    notes: 'A function may use other keys of the same slot, though the call should name all.',
+    notes:
+      'A call should declare all its keys, but the function may use other keys in the same slot.',
     run: runFunction(readOnly),
   });
 }

@@ -1,4 +1,4 @@
-/** FUNCTION LIST: the libraries and their functions. */
+/** Implements FUNCTION LIST, which lists the libraries and their functions. */
 import { globMatches } from '#base/glob.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -8,7 +8,7 @@ import type { ReplyWriter } from '#node/resp/reply.ts';
 import type { LoadedLibrary } from './functions-port.ts';
 
 interface Options {
-  /** The argument that is a pattern for names; 0 for none. */
+  /** The argument index of the library name pattern, or 0 if there is none. */
   pattern: number;
   withCode: boolean;
 }
@@ -28,7 +28,7 @@ function run(context: CommandContext): void {
   for (const loaded of shown) writeLibrary(reply, loaded, withCode);
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions({ args, reply }: CommandContext): Options | null {
   const options = { pattern: 0, withCode: false };
   for (let i = 2; i < args.count; i++) {
@@ -81,7 +81,7 @@ export const functionList: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'The libraries and their functions.',
+  summary: 'Lists the loaded libraries and their functions.',
   complexity: 'O(N), N = functions',
   flags: ['noscript'],
   categories: ['scripting'],

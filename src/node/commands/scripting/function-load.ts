@@ -1,4 +1,4 @@
-/** FUNCTION LOAD: a new library, or another text of one that is there. */
+/** Implements FUNCTION LOAD, which adds a function library or replaces an existing one. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -19,8 +19,8 @@ export const functionLoad: CommandSpec = {
   arity: -3,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Keeps a library of functions in the shard.',
-  complexity: 'O(1), and what the library does while it is loaded',
+  summary: 'Stores a function library in the shard.',
+  complexity: 'O(1), plus the code that the library runs while it loads',
   formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],
   categories: ['scripting', 'write'],

@@ -1,4 +1,4 @@
-/** FUNCTION DUMP and FUNCTION RESTORE: all libraries in the format of Redis, and back. */
+/** Implements FUNCTION DUMP and FUNCTION RESTORE, which export and import all libraries in the Redis payload format. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
@@ -43,7 +43,7 @@ function runRestore({ args, node, reply }: CommandContext): void {
   else reply.ok();
 }
 
-/** The texts in a payload; an error line when it is none. */
+/** Returns the library sources in a payload, or an error message if the payload is invalid. */
 function sourcesIn(bytes: Uint8Array, start: number, end: number): Uint8Array[] | string {
   if (!isPayload(bytes, start, end)) return ERRORS.wrongPayload;
   try {
@@ -62,7 +62,7 @@ export const functionDump: CommandSpec = {
   arity: 2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'All libraries as bytes that FUNCTION RESTORE takes, here or in a Redis.',
+  summary: 'Serializes all libraries into a payload for FUNCTION RESTORE in Holdfast or Redis.',
   complexity: 'O(N), N = bytes of the libraries',
   flags: ['noscript'],
   categories: ['scripting'],
@@ -76,7 +76,7 @@ export const functionRestore: CommandSpec = {
   arity: -3,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Adds the libraries that FUNCTION DUMP gave, here or in a Redis.',
+  summary: 'Loads the libraries in a FUNCTION DUMP payload from Holdfast or Redis.',
   complexity: 'O(N), N = libraries',
   formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],

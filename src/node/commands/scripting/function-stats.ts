@@ -1,4 +1,4 @@
-/** FUNCTION STATS and FUNCTION KILL: what runs now. */
+/** Implements FUNCTION STATS and FUNCTION KILL, which report on and stop the running function. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -43,12 +43,12 @@ export const functionStats: CommandSpec = {
   arity: 2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'What runs now, and how many libraries and functions there are.',
+  summary: 'Reports the running function and the number of libraries and functions.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
   categories: ['scripting'],
   keys: [],
-  // it answers while a function has its unit open
+  // The command must be able to reply while a function's execution unit is open.
   scope: 'own-writes',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   run: runStats,
@@ -59,7 +59,7 @@ export const functionKill: CommandSpec = {
   arity: 2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Ends the function that runs, and undoes what it has written.',
+  summary: 'Stops the running function and rolls back its writes.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
   categories: ['scripting'],
