@@ -1,10 +1,10 @@
 /**
- * Term and vote on disk: two slots in one file, written and synced one after the other, always A
- * first. A state counts when it is in both. So a torn or rotten slot never hides a state that counted:
- * a bad A means that B has it (or that the write of A never finished), a bad B that A has it.
+ * Stores the Raft term and vote on disk. The file has two slots, which are written and synced one after the other, A
+ * first. A state is durable once it is in both. A torn or corrupt slot therefore never loses a durable state: if A is
+ * invalid, B has it (the write of A may not have finished), and if B is invalid, A has it.
  *
- * Slot (4096 bytes): "HFSTATE" NUL, version u32, CRC-32 of [16, 512) u32, sequence u53, term u53,
- * commit u53, length of the vote u32, the vote in UTF-8; zeros; at 504 the mark u53. FORMAT.md §5.
+ * Slot layout (4096 bytes): "HFSTATE" NUL, version u32, CRC-32 of [16, 512) u32, sequence u53, term u53, commit u53,
+ * vote length u32, the vote in UTF-8, zeros, and at offset 504 the sync mark u53. See FORMAT.md §5.
  */
 import path from 'node:path';
 import { text, utf8 } from '#base/bytes.ts';
@@ -34,11 +34,11 @@ interface Slot {
 }
 
 export class HardStateFile {
-  /** What both slots hold. */
+  /** The state stored in both slots. */
   state: HardState;
   /** The batches of the log up to this sequence were durable before {@link state} was written. */
   mark: number;
-  /** The highest format level of any entry that the log ever had: who reads less refuses the file. */
+  /** The highest format level of any entry that the log ever had. A program of a lower level refuses the file. */
   level: number;
   readonly #files: Files;
   readonly #file: number;
@@ -54,7 +54,7 @@ export class HardStateFile {
     this.#sequence = slot.sequence;
   }
 
-  /** Makes the file durably with term 0 and no vote. */
+  /** Durably creates the file with term 0 and no vote. */
   static create(files: Files, directory: string): void {
     const name = path.join(directory, HARD_STATE_FILE);
     const file = files.create(`${name}.tmp`);
@@ -72,8 +72,8 @@ export class HardStateFile {
   }
 
   /**
-   * Reads the newer valid slot and writes it durably to both, because what was read may be in the page
-   * cache alone. Throws {@link LogCorruptionError} when neither slot is valid, {@link LogVersionError}.
+   * Reads the newer valid slot and durably writes it to both slots, because the data that was read may exist only in
+   * the page cache. Throws {@link LogCorruptionError} if neither slot is valid, or {@link LogVersionError}.
    */
   static open(files: Files, directory: string): HardStateFile {
     const name = path.join(directory, HARD_STATE_FILE);
@@ -85,7 +85,7 @@ export class HardStateFile {
       const b = decodeSlot(bytes, SLOT_BYTES, name);
       const newer = a !== null && (b === null || a.sequence >= b.sequence) ? a : b;
       if (newer === null) {
-        throw new LogCorruptionError(name, 0, 'both copies of term and vote are damaged');
+        throw new LogCorruptionError(name, 0, 'both copies of the term and vote are damaged');
       }
       const opened = new HardStateFile(files, file, newer);
       opened.#writeNow(newer);
@@ -96,7 +96,7 @@ export class HardStateFile {
     }
   }
 
-  /** Puts `state` on disk, blocking: while a log is opened. */
+  /** Writes `state` durably and blocks until done. Used while the log is being opened. */
   replace(state: HardState): void {
     const { mark, level } = this;
     this.#writeNow({ sequence: this.#sequence + 1, state, mark, level });
@@ -113,8 +113,8 @@ export class HardStateFile {
   }
 
   /**
-   * Resolves when `state` is durable in both slots. One call at a time. `mark` and `level`: as the fields of the same
-   * names.
+   * Resolves when `state` is durable in both slots. Calls must not overlap. `mark` and `level` have the same meaning as
+   * the fields with those names.
    */
   async write(state: HardState, mark: number, level: number): Promise<void> {
     encodeSlot(this.#slot, { sequence: ++this.#sequence, state, mark, level });
@@ -139,7 +139,7 @@ export class HardStateFile {
 
 function encodeSlot(slot: Uint8Array, { sequence, state, mark, level }: Slot): void {
   const vote = utf8(state.vote);
-  invariant(vote.length <= MARK_AT - VOTE_AT, 'the id of a member is short');
+  invariant(vote.length <= MARK_AT - VOTE_AT, 'the vote must fit in the hard state slot');
   const view = viewOf(slot);
   slot.fill(0);
   slot.set(MAGIC, 0);

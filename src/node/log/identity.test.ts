@@ -16,7 +16,7 @@ interface TestRecord {
 const RECORD: TestRecord = { clusterId: 'c-1', voters: [{ name: 'a', peerPort: 1 }] };
 const file = (name: string): string => path.join(DIRECTORY, name);
 
-test('an empty disk gets a memberId, which it keeps', () => {
+test('an empty disk gets a memberId that persists', () => {
   const disk = new SimulatedDisk();
   const first = openIdentity(DIRECTORY, disk);
   expect(first.memberId).toMatch(/^[0-9a-f]{16}$/);
@@ -27,7 +27,7 @@ test('an empty disk gets a memberId, which it keeps', () => {
   expect(openIdentity(DIRECTORY, new SimulatedDisk()).memberId).not.toBe(first.memberId);
 });
 
-test('a bootstrap record is kept for life; the same one again is fine, another is refused', () => {
+test('a bootstrap record is permanent: an identical one is accepted and a different one is refused', () => {
   const disk = new SimulatedDisk();
   const first = openIdentity<TestRecord>(DIRECTORY, disk);
   expect(first.form(RECORD)).toBe('formed');
@@ -41,7 +41,7 @@ test('a bootstrap record is kept for life; the same one again is fine, another i
   expect(again.record).toEqual(RECORD);
 });
 
-test('a memberId that is given up never comes back, and its log and record are set aside', () => {
+test('a retired memberId is never reused, and its log and bootstrap record are archived', () => {
   const disk = new SimulatedDisk();
   const first = openIdentity<TestRecord>(DIRECTORY, disk);
   first.form(RECORD);
@@ -54,7 +54,7 @@ test('a memberId that is given up never comes back, and its log and record are s
   expect(disk.list(DIRECTORY)).toEqual(['identity.json']);
   const aside = file(`removed-${first.memberId}`);
   expect(disk.list(aside).toSorted()).toEqual(['bootstrap.json', 'log']);
-  // it is an empty disk now, and may join again
+  // The disk now counts as empty and can join a shard again.
   expect(again.form(RECORD)).toBe('formed');
   again.close();
   expect(openIdentity<TestRecord>(DIRECTORY, disk)).toMatchObject({
@@ -63,7 +63,7 @@ test('a memberId that is given up never comes back, and its log and record are s
   });
 });
 
-test('a power cut while a memberId is given up leaves the old member whole or the new one empty', () => {
+test('a power cut while a memberId is retired leaves either the old member intact or the new one empty', () => {
   let finishedLater = 0;
   for (let seed = 1; seed <= 300; seed++) {
     const random = new Prng(seed);
@@ -92,7 +92,7 @@ test('a power cut while a memberId is given up leaves the old member whole or th
   expect(finishedLater).toBeGreaterThan(50);
 });
 
-test('hints are kept, and damaged ones are dropped with the reason', () => {
+test('peer hints persist, and damaged hints are dropped with an error', () => {
   const disk = new SimulatedDisk();
   const first = openIdentity<object, { host: string }>(DIRECTORY, disk);
   first.keepPeers([{ host: 'a' }]);
@@ -109,7 +109,7 @@ test('hints are kept, and damaged ones are dropped with the reason', () => {
   expect(openIdentity(DIRECTORY, disk)).toMatchObject({ peers: [{ host: 'c' }], peersError: null });
 });
 
-test('a change of any byte of identity or record is refused, naming the file', () => {
+test('any changed byte in the identity or bootstrap record is an error that names the file', () => {
   const disk = new SimulatedDisk();
   openIdentity<TestRecord>(DIRECTORY, disk).form(RECORD);
   for (const name of ['identity.json', 'bootstrap.json']) {
@@ -117,7 +117,7 @@ test('a change of any byte of identity or record is refused, naming the file', (
     for (let at = 0; at < length; at++) {
       const copy = disk.clone();
       const bytes = copy.bytes(file(name));
-      // layout between values may change; every other byte counts
+      // Whitespace between values may change. Every other byte is checked.
       if (bytes[at] === 0x20 || bytes[at] === 0x0a) continue;
       bytes[at] ^= 1;
       const code = expect.stringMatching(/^(IDENTITY_CORRUPT|LOG_VERSION)$/);
@@ -127,7 +127,7 @@ test('a change of any byte of identity or record is refused, naming the file', (
   }
 });
 
-test('a disk that lost its identity alone is not taken for an empty one', () => {
+test('a disk that lost only its identity file is not treated as empty', () => {
   for (const trace of ['bootstrap.json', 'log', 'state']) {
     const disk = new SimulatedDisk();
     disk.create(file(trace));

@@ -1,15 +1,15 @@
 /**
- * Who a disk is: the memberId that it got when it was empty, the bootstrap record of the shard that it
- * belongs to, and hints where other members may be found. Small JSON files in the data directory, each
- * with a checksum, replaced in one step (written aside, synced, renamed, directory synced).
+ * Stores the identity of a member's disk: the memberId assigned when the disk was empty, the bootstrap record of its
+ * shard, and hints for the addresses of other members. Each is a small checksummed JSON file in the data directory,
+ * replaced atomically (write a temporary file, sync, rename, sync the directory).
  *
- * - A memberId is made only on an empty disk, or when all that was done under the one before is set aside; it is
- *   never used again.
- * - A bootstrap record is written once and never changes; writing the same one again is fine.
- * - A disk that ever belonged to a shard says so for ever.
- * - Setting aside: first identity.json gets the new memberId and says that it is under way, from when on the old
- *   one can never vote again; then the rest is moved, which the next start finishes if need be.
- * - Hints may be lost: damaged ones are dropped, with the reason kept for the log line.
+ * - A memberId is created only on an empty disk, or when all data of the previous memberId is archived. It is never
+ *   reused.
+ * - A bootstrap record is written once and never changes. Writing an identical record again succeeds.
+ * - A disk permanently records that it has belonged to a shard.
+ * - Archiving has two steps. First identity.json gets the new memberId and an in-progress flag; from then on the old
+ *   memberId can never vote again. Then the data is moved; if that is interrupted, the next start finishes it.
+ * - Hints may be lost. Damaged hints are dropped, and the error is kept for logging.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -25,18 +25,18 @@ const PEERS_FILE = 'peers.json';
 const LOCK_FILE = 'identity-lock';
 const MEMBER_ID = /^[0-9a-f]{16}$/;
 const MEMBER_ID_BYTES = 8;
-/** Names that an empty disk does not have: one of them without an identity means that it was lost. */
+/** Names that do not exist on an empty disk. If one exists without an identity file, the identity was lost. */
 const TRACES = [RECORD_FILE, PEERS_FILE, 'log', 'snapshots', 'state', 'segment-000000000001'];
 
-/** What belongs to a memberId and not to the disk: it is moved when that memberId is given up. */
+/** Files that belong to a memberId, not to the disk. They are archived when that memberId is retired. */
 const OF_A_MEMBER = ['log', 'snapshots', RECORD_FILE];
 
-/** What identity.json says. */
+/** The content of identity.json. */
 interface Self {
   readonly memberId: string;
   /** The memberId under which this disk belonged to a shard before; '' when there was none. */
   readonly former: string;
-  /** What belonged to {@link former} is not all moved yet. */
+  /** True until all files of {@link former} have been archived. */
   readonly settingAside: boolean;
 }
 
@@ -44,15 +44,15 @@ interface Self {
 export type Forming = 'formed' | 'same' | 'different';
 
 /**
- * The identity of one disk; `Record` and `Hint` are the JSON shapes of the bootstrap record and of one
- * peer hint, which this room keeps without looking inside.
+ * The identity of one disk. `Record` and `Hint` are the JSON types of the bootstrap record and of a peer hint, which
+ * this module treats as opaque.
  */
 export class Identity<Record extends object = object, Hint extends object = object> {
   /** 16 lower-case hexadecimal digits. */
   readonly memberId: string;
-  /** Why damaged hints were dropped when the disk was opened; null when they were not. */
+  /** The error for damaged peer hints that were dropped on opening, or null. */
   readonly peersError: IdentityCorruptError | null;
-  /** Why identity or record could not be read. If set, only {@link setAside} may be used. */
+  /** The error if the identity or the bootstrap record is unreadable. If set, only {@link setAside} may be used. */
   readonly damage: IdentityCorruptError | null;
   readonly #files: Files;
   readonly #directory: string;
@@ -61,7 +61,7 @@ export class Identity<Record extends object = object, Hint extends object = obje
   #record: Record | null;
   #peers: readonly Hint[];
 
-  /** Only {@link openIdentity} makes these. */
+  /** Use {@link openIdentity} instead of calling this directly. */
   constructor(
     files: Files,
     directory: string,
@@ -95,12 +95,12 @@ export class Identity<Record extends object = object, Hint extends object = obje
     return this.#record;
   }
 
-  /** Where members were last seen; empty when unknown. */
+  /** The last known addresses of other members; empty if unknown. */
   get peers(): readonly Hint[] {
     return this.#peers;
   }
 
-  /** Keeps the bootstrap record durably for life. 'different': there is another one, which stays. */
+  /** Stores the bootstrap record durably and permanently. Returns 'different' and keeps the old one on a conflict. */
   form(record: Record): Forming {
     if (this.#record !== null) {
       return canonical(this.#record) === canonical(record) ? 'same' : 'different';
@@ -111,13 +111,13 @@ export class Identity<Record extends object = object, Hint extends object = obje
   }
 
   /**
-   * Gives the memberId up, durably: the next {@link openIdentity} moves log and record to `removed-<memberId>` and
-   * finds an empty disk with a new memberId. The caller must not act under the old one any more.
+   * Durably retires the memberId. The next {@link openIdentity} moves the log and the bootstrap record to
+   * `removed-<memberId>` and returns an empty disk with a new memberId. The caller must stop using the old memberId.
    */
   setAside(): void {
     const files = this.#files;
     if (this.damage !== null && files.list(this.#directory).includes(IDENTITY_FILE)) {
-      // The damaged file is kept too. After a crash here it is missing, which is damage again.
+      // Archive the damaged file too. After a crash here the file is missing, which is again reported as damage.
       const aside = asideDirectory(this.#directory, this.memberId);
       files.makeDirectory(aside);
       files.rename(path.join(this.#directory, IDENTITY_FILE), path.join(aside, IDENTITY_FILE));
@@ -134,16 +134,16 @@ export class Identity<Record extends object = object, Hint extends object = obje
     this.#peers = peers;
   }
 
-  /** Gives the directory back to other processes. */
+  /** Releases the directory lock. */
   close(): void {
     this.#unlock();
   }
 }
 
 /**
- * Opens the identity in `directory`, making directory and memberId when the disk is empty. Throws
- * {@link IdentityCorruptError} (also when only the identity is missing), DirectoryLockedError while
- * another process has it open, LogVersionError, or the system's error.
+ * Opens the identity in `directory`. On an empty disk it creates the directory and a memberId. Throws
+ * {@link IdentityCorruptError} (also if only the identity file is missing), DirectoryLockedError if another process has
+ * it open, LogVersionError, or a system error.
  */
 export function openIdentity<Record extends object = object, Hint extends object = object>(
   directory: string,
@@ -205,7 +205,8 @@ function readSelf(files: Files, directory: string): Self | null {
   const { memberId = '', former = '', settingAside = false } = self;
   const idsGood = MEMBER_ID.test(memberId) && (former === '' || MEMBER_ID.test(former));
   if (!idsGood || typeof settingAside !== 'boolean' || (settingAside && former === '')) {
-    const what = 'memberId and former must be 16 hexadecimal digits, settingAside true or false';
+    const what =
+      'memberId and former must be 16 hexadecimal digits, and settingAside must be true or false';
     throw new IdentityCorruptError(path.join(directory, IDENTITY_FILE), what);
   }
   return { memberId, former, settingAside };
@@ -220,7 +221,7 @@ function asideDirectory(directory: string, memberId: string): string {
   return path.join(directory, `removed-${memberId}`);
 }
 
-/** Moves what belonged to the former memberId; every part of it may have been done before a crash. */
+/** Archives the files of the former memberId. Idempotent, because any step may have completed before a crash. */
 function finishSettingAside(files: Files, directory: string, self: Self): Self {
   const aside = asideDirectory(directory, self.former);
   files.makeDirectory(aside);
@@ -262,7 +263,7 @@ function readJson(files: Files, directory: string, name: string): unknown {
   const envelope = parseEnvelope(file, json);
   if (envelope.format > FILE_FORMAT) throw new LogVersionError(file, envelope.format, FILE_FORMAT);
   if (typeof envelope.content !== 'object' || envelope.content === null) {
-    throw new IdentityCorruptError(file, 'there is no object under "content"');
+    throw new IdentityCorruptError(file, 'the "content" field is missing or is not an object');
   }
   if (envelope.crc32c !== checksum(envelope.content)) {
     throw new IdentityCorruptError(file, 'the checksum is wrong: the file was damaged or edited');
@@ -278,16 +279,16 @@ function parseEnvelope(
   try {
     value = JSON.parse(json);
   } catch (error) {
-    throw new IdentityCorruptError(file, `this is not JSON (${(error as Error).message})`);
+    throw new IdentityCorruptError(file, `invalid JSON (${(error as Error).message})`);
   }
   const { format, crc32c, content } = (value ?? {}) as { [key: string]: unknown };
   if (typeof format !== 'number' || !Number.isInteger(format) || format < 1) {
-    throw new IdentityCorruptError(file, 'there is no valid "format"');
+    throw new IdentityCorruptError(file, 'the "format" field is missing or invalid');
   }
   return { format, crc32c, content };
 }
 
-/** Puts `content` under `name` in one durable step. */
+/** Writes `content` to the file `name` atomically and durably. */
 function writeJson(files: Files, directory: string, name: string, content: object): void {
   const file = path.join(directory, name);
   const envelope = { format: FILE_FORMAT, crc32c: checksum(content), content };
@@ -309,7 +310,7 @@ function checksum(content: object): string {
     .padStart(8, '0');
 }
 
-/** JSON with the keys of every object in order, so that equal values give equal text. */
+/** Returns JSON with the keys of every object sorted, so that equal values give equal text. */
 function canonical(value: unknown): string {
   return JSON.stringify(value, (_key, inner: unknown) => {
     if (typeof inner !== 'object' || inner === null || Array.isArray(inner)) return inner;

@@ -18,7 +18,7 @@ afterEach(() => {
   fs.rmSync(directory, { recursive: true });
 });
 
-test('a key file has one key a line, the first is for new files; anything else is told by its line', () => {
+test('a key file has one key per line, the first encrypts new files, and errors name the invalid line', () => {
   const file = path.join(directory, 'keys');
   fs.writeFileSync(
     file,
@@ -48,14 +48,14 @@ test('a key file has one key a line, the first is for new files; anything else i
   }
 });
 
-/** A header as a file of this ring's present key has it. */
+/** Returns a file header for the ring's current key. */
 function headerOf({ ring }: KeyFile): Uint8Array {
   const header = new Uint8Array(4096);
   ring.newCipher()?.describe(header);
   return header;
 }
 
-test('a new first line encrypts new files without a restart; a line that is gone still reads', () => {
+test('a new first key encrypts new files without a restart, and a removed key still decrypts', () => {
   const told: string[] = [];
   const file = path.join(directory, 'keys');
   fs.writeFileSync(file, LINE_A);
@@ -82,7 +82,7 @@ test('a new first line encrypts new files without a restart; a line that is gone
   );
 });
 
-test('a key file that cannot be used changes nothing, and is told of once', () => {
+test('an invalid key file changes nothing and is reported once', () => {
   const told: string[] = [];
   const file = path.join(directory, 'keys');
   fs.writeFileSync(file, LINE_A);

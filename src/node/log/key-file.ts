@@ -1,7 +1,7 @@
 /**
- * The key file (`#base/key-file.ts`). The first key encrypts new files, the others are kept for reading: a key is
- * rotated by a new first line, and its line may go once no file names it any more. The file is read again every few
- * seconds; a wrong one never replaces a good one.
+ * Loads the encryption key file (format: `#base/key-file.ts`) and reloads it every few seconds. The first key encrypts
+ * new files; the others only decrypt. To rotate, add a new first line. An old line can be removed once no file uses its
+ * key. An invalid key file never replaces the loaded keys.
  */
 import { createSecretKey } from 'node:crypto';
 import fs from 'node:fs';
@@ -12,13 +12,13 @@ import { KeyFileError } from './errors.ts';
 export interface KeyFileOptions {
   readonly file: string;
   readonly reloadMs: number;
-  /** New files are encrypted with this key from now on. */
+  /** Called with the id of the key that now encrypts new files. */
   readonly onRotated: (keyId: string) => void;
-  /** Told once of the same trouble: the file cannot be used any more, and the keys stay what they were. */
+  /** Called if the file becomes unusable, but not again for the same error. The loaded keys are unchanged. */
   readonly onError: (error: Error) => void;
 }
 
-/** A key file that may change. Construct, {@link start}, and use `ring`. */
+/** A key file that is reloaded when it changes. Construct it, call {@link start}, and use `ring`. */
 export class KeyFile {
   readonly ring: KeyRing;
   readonly #options: KeyFileOptions;
@@ -33,7 +33,7 @@ export class KeyFile {
     this.ring = new KeyRing(parseKeys(this.#content, options.file));
   }
 
-  /** Begins to look for changes; the timer does not keep the process alive. */
+  /** Starts polling for changes. The timer does not keep the process alive. */
   start(): void {
     this.#timer ??= setInterval(() => this.poll(), this.#options.reloadMs).unref();
   }
@@ -43,7 +43,7 @@ export class KeyFile {
     this.#timer = null;
   }
 
-  /** Looks for a change now. */
+  /** Checks the file for changes now. */
   poll(): void {
     const { file, onRotated, onError } = this.#options;
     const { ring } = this;
@@ -63,7 +63,7 @@ export class KeyFile {
   }
 }
 
-/** The keys in `content`, which came from `file`. The error never shows key material. */
+/** Parses the keys in `content`, which was read from `file`. Errors never contain key material. */
 export function parseKeys(content: string, file: string): Key[] {
   const keys = readKeyLines(content);
   if (typeof keys === 'string') throw new KeyFileError(file, keys);

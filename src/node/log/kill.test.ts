@@ -1,4 +1,4 @@
-/** Real processes on real files: killed while appending, and kept out of a directory in use. */
+/** Tests the log with real processes and files: a kill during appends, and the directory lock. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
@@ -57,7 +57,7 @@ async function runAndKill(directory: string, reports: number, keyFile: string[])
     const [word, ...numbers] = line.split(' ');
     if (word === 'recovered') life.recovered = numbers.map(Number);
     else life.durable = numbers.map(Number);
-    // what it reports between the kill and its end still counts: the pipe is read to its end
+    // Read the pipe to its end, because output written between the signal and the exit still counts.
     if (++count === reports) child.kill('SIGKILL');
   }
   await closed;
@@ -74,7 +74,7 @@ test('a process killed while appending loses no entry that it reported durable',
   let durable = 0;
   let term = 0;
   for (let round = 0; round < 6; round++) {
-    // encryption is turned on half way
+    // Encryption is enabled halfway through.
     const life = await runAndKill(directory, 2 + random.below(1200), round < 3 ? [] : [keyFile]);
     expect(life.recovered[0], `seed ${seed}`).toBeGreaterThanOrEqual(durable);
     expect(life.recovered[1], `seed ${seed}`).toBeGreaterThanOrEqual(term);
@@ -140,7 +140,7 @@ test('a log that could not be opened leaves its directory free', async () => {
   await open(directory).log.close();
 });
 
-test('a log in a directory that cannot be written to fails with the error of the system', () => {
+test('opening a log in an unwritable directory fails with the system error', () => {
   const file = path.join(makeDirectory(), 'file');
   fs.writeFileSync(file, '');
   expect(() => open(path.join(file, 'log'))).toThrow(expect.objectContaining({ code: 'ENOTDIR' }));

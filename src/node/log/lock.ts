@@ -1,15 +1,15 @@
 /**
- * Keeps two processes out of one directory.
+ * Locks a directory so that only one process can use it.
  *
- * Node has no flock of its own, but its built-in SQLite takes the kernel's record locks (fcntl) on a
- * database file. A transaction that never ends on an empty database is therefore a lock that
- * - the kernel gives back when the process dies, however it dies: no stale lock, no pid to misread;
- * - holds between containers on one machine, whose process ids mean nothing to each other;
- * - holds between machines on file systems that share locks (NFS v4).
- * It does not hold between machines on a file system without shared locks: there the volume has to be
- * attached to one machine at a time (ReadWriteOnce).
+ * Node has no flock, but its built-in SQLite takes kernel record locks (fcntl) on a database file. An open transaction
+ * on an empty database is therefore a lock that
+ * - the kernel releases however the process exits, so there are no stale locks or reused PIDs;
+ * - works between containers on one machine, which have separate PID namespaces;
+ * - works between machines on file systems with shared locks (NFS v4).
+ * It does not work between machines on other file systems. There, the volume must be attached to one machine at a time
+ * (ReadWriteOnce).
  *
- * The file beside it, `…-holder`, only tells a person who has it; nothing decides by it.
+ * The `…-holder` file next to the lock names the holder for error messages. No logic depends on it.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -18,13 +18,13 @@ import { DatabaseSync } from 'node:sqlite';
 import { DirectoryLockedError, LockUnavailableError } from './errors.ts';
 
 const SQLITE_BUSY = 5;
-/** SQLITE_CORRUPT and SQLITE_NOTADB: the lock was free, but the file is not empty as it should be. */
+/** SQLITE_CORRUPT and SQLITE_NOTADB: the lock was free, but the file, which should be empty, contains garbage. */
 const SQLITE_DAMAGE: ReadonlySet<number | undefined> = new Set([11, 26]);
 
 /**
- * Takes the lock `file` on behalf of its directory, which exists; the returned function gives it back. Throws
- * {@link DirectoryLockedError} at once when another holder lives (also one in this process),
- * {@link LockUnavailableError} when the file system cannot lock.
+ * Locks the existing directory that contains `file`, and returns a function that releases the lock. Throws
+ * {@link DirectoryLockedError} immediately if the lock is held, even by this process. Throws
+ * {@link LockUnavailableError} if the file system does not support locks.
  */
 export function takeLock(file: string): () => void {
   const directory = path.dirname(file);
@@ -32,7 +32,7 @@ export function takeLock(file: string): () => void {
   let database: DatabaseSync | null = null;
   try {
     database = new DatabaseSync(file, { timeout: 0 });
-    // no journal file: nothing is ever written into this database
+    // No journal file is needed, because nothing is ever written to this database.
     database.exec('PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE');
   } catch (error) {
     database?.close();
@@ -48,7 +48,7 @@ export function takeLock(file: string): () => void {
   try {
     fs.writeFileSync(holderFile, `pid ${process.pid} on ${os.hostname()}`);
   } catch {
-    // a full disk must not keep the log from opening; the lock is held without a name
+    // A full disk must not prevent the log from opening. The lock is held without recording the holder.
   }
   return () => held.close();
 }

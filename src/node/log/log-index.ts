@@ -1,14 +1,13 @@
 /**
- * What the log on disk holds, in memory: first and last index, terms, and where entries are. It is
- * brought up to date from the records of each batch once that is durable, at recovery and while
- * appending alike.
+ * The in-memory index of the log on disk: first and last index, terms and entry positions. It is updated from the
+ * records of each batch once the batch is durable, both during recovery and while appending.
  */
 import { PositionIndex } from './position-index.ts';
 import type { RecordVisitor } from './format.ts';
 import { TermRuns } from './term-runs.ts';
 
 export class LogIndex implements RecordVisitor {
-  /** Of the oldest entry kept; lastIndex + 1 when there is none. */
+  /** The index of the oldest retained entry, or lastIndex + 1 if the log is empty. */
   firstIndex: number;
   lastIndex: number;
   lastTerm: number;
@@ -19,7 +18,10 @@ export class LogIndex implements RecordVisitor {
   #batchAt = 0;
   #batchEnd = 0;
 
-  /** @param baseIndex index of the last entry dropped from the head (0: none), @param baseTerm its term */
+  /**
+   * @param baseIndex the index of the last entry dropped from the head, or 0
+   * @param baseTerm the term of that entry
+   */
   constructor(baseIndex: number, baseTerm: number) {
     this.firstIndex = baseIndex + 1;
     this.lastIndex = baseIndex;
@@ -28,8 +30,8 @@ export class LogIndex implements RecordVisitor {
   }
 
   /**
-   * Says where the records shown next are: segment `ordinal`, file offset = array offset + `shift`,
-   * in the batch of `length` bytes at file offset `batchAt`.
+   * Sets the location of the records visited next: segment `ordinal`, in the batch of `length` bytes at file offset
+   * `batchAt`. A file offset is the array offset plus `shift`.
    */
   startBatch(ordinal: number, shift: number, batchAt: number, length: number): void {
     this.#ordinal = ordinal;
@@ -52,7 +54,7 @@ export class LogIndex implements RecordVisitor {
     this.terms.truncate(from, termBefore);
     this.lastIndex = from - 1;
     this.lastTerm = termBefore;
-    // what was dropped from the head reached beyond `from`: the entries that remain start here
+    // The dropped head extended beyond `from`, so the log now starts at `from`.
     if (from < this.firstIndex) this.firstIndex = from;
   }
 
@@ -73,7 +75,7 @@ export class LogIndex implements RecordVisitor {
   /** Forgets the entries in segments before `ordinal`. */
   dropSegments(ordinal: number): void {
     this.positions.dropSegments(ordinal);
-    // the first entry in a segment has a point of its own
+    // The first entry of each segment always has an index point.
     this.firstIndex = this.positions.point(0)?.index ?? this.lastIndex + 1;
     this.terms.dropBefore(this.firstIndex, this.lastIndex);
   }

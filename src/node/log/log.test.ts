@@ -48,7 +48,7 @@ function hardState(term: number, commit = 0, vote = ''): { hardState: Persist['h
   return { hardState: { term, vote, commit } };
 }
 
-/** Lets every promise go on that can. */
+/** Lets all pending promise callbacks run. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -68,7 +68,7 @@ test('an empty directory becomes an empty log', async () => {
   await log.close();
 });
 
-test('what was persisted is read back, and is there after opening again', async () => {
+test('persisted entries can be read back, also after reopening', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk);
   first.log.persist(request(1, [entry(1), entry(2, 1, 0, 1)], hardState(1, 0, 'abc')));
@@ -97,7 +97,7 @@ test('requests that arrive during a write become one batch, completed in order',
   await settle();
   disk.eager = false;
   log.persist(request(1, [entry(1)], hardState(1)));
-  // term and vote go to both slots first, then the batch
+  // The term and vote are written to both slots before the batch.
   for (let i = 0; i < 3; i++) {
     expect(disk.pending).toBe(1);
     for (let seq = 2 + i * 3; seq < 5 + i * 3; seq++) log.persist(request(seq, [entry(seq)]));
@@ -115,7 +115,7 @@ test('requests that arrive during a write become one batch, completed in order',
   await log.close();
 });
 
-test('the next batch is on its way to the disk before the owner hears of the last', async () => {
+test('the next batch is submitted to the disk before onPersisted is called for the previous one', async () => {
   const disk = new SimulatedDisk();
   const pendingAtCallback: number[] = [];
   const { log } = open(disk, { onPersisted: () => pendingAtCallback.push(disk.pending) });
@@ -133,7 +133,7 @@ test('the next batch is on its way to the disk before the owner hears of the las
   await log.close();
 });
 
-test('a change of the commit hint alone costs no write', async () => {
+test('a change of only the commit hint causes no write', async () => {
   const disk = new SimulatedDisk();
   const { log, persisted } = open(disk);
   log.persist(request(1, [entry(1)], hardState(1)));
@@ -155,7 +155,7 @@ test('a commit hint is not on disk before the entries of its request', async () 
   log.persist(request(1, [entry(1), entry(2), entry(3)], hardState(1)));
   await settle();
   disk.eager = false;
-  // entry 2 of the old term is replaced, by a request that takes two batches, and then committed
+  // A request that spans two batches replaces entry 2 of the old term and commits it.
   const replaced = [entry(2, 2, 800), entry(3, 2, 800)];
   log.persist(request(2, replaced, { truncateFrom: 2, ...hardState(2, 3) }));
   for (const commit of [0, 0, 0, 3]) {
@@ -167,7 +167,7 @@ test('a commit hint is not on disk before the entries of its request', async () 
   expect(open(disk.clone()).recovered).toMatchObject({ lastIndex: 3, hardState: { commit: 3 } });
 });
 
-test('a truncation drops entries, also in older segments, and the log goes on from there', async () => {
+test('a truncation drops entries, also in older segments, and appends continue from there', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   const big = 20_000;
@@ -206,7 +206,7 @@ test('a truncated configuration entry is not recovered', async () => {
   expect(open(disk).recovered.configEntries).toEqual([entry(1, 1, 5, 1)]);
 });
 
-test('a read gives at least one entry, then as many as fit', async () => {
+test('a read returns at least one entry, then as many as fit', async () => {
   const { log } = open(new SimulatedDisk());
   const entries = [1, 2, 3, 4, 5].map((index) => entry(index, 1, 1000));
   log.persist(request(1, entries, hardState(1)));
@@ -263,7 +263,7 @@ test('any range can be read from a log of many segments', async () => {
   await log.close();
 });
 
-test('a failed write is told once, and nothing is taken or completed any more', async () => {
+test('a failed write is reported once, and no later request is accepted or completed', async () => {
   const disk = new SimulatedDisk();
   const { log, persisted, failures } = open(disk);
   log.persist(request(1, [entry(1)], hardState(1)));
@@ -284,7 +284,7 @@ test('a failed write is told once, and nothing is taken or completed any more', 
   await log.close();
 });
 
-test('a failed write of term and vote is a failed write', async () => {
+test('a failed write of the term and vote fails the log', async () => {
   const disk = new SimulatedDisk();
   const { log, persisted, failures } = open(disk);
   disk.fault = () => systemError('EIO', 'write');
@@ -296,7 +296,7 @@ test('a failed write of term and vote is a failed write', async () => {
   await log.close();
 });
 
-test('a full disk is told while there is room, then holds requests back, then goes on', async () => {
+test('a full disk is reported early, then delays requests, which resume when space is freed', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 4 * SEGMENT_BYTES;
   const { log, persisted, failures, full } = open(disk);
@@ -330,7 +330,7 @@ test('a full disk is told while there is room, then holds requests back, then go
 test('a log on a full disk can be closed, and opened again', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 5 * SEGMENT_BYTES;
-  // the tail, and as much room again as opening adds
+  // Reserve space for a copy of the tail and for the capacity that opening adds to it.
   const { log, persisted } = open(disk, { reserveBytes: 2 * SEGMENT_BYTES });
   log.persist(request(1, [], hardState(1)));
   for (let seq = 2; seq <= 30; seq++) log.persist(request(seq, [entry(seq - 1, 1, 10_000)]));
@@ -342,7 +342,7 @@ test('a log on a full disk can be closed, and opened again', async () => {
   await again.log.close();
 });
 
-test('opening again and again on a full disk adds no more than a page each time', async () => {
+test('repeated opening on a full disk grows the tail by at most one page each time', async () => {
   const disk = new SimulatedDisk();
   let index = 0;
   for (let round = 0; round < 12; round++) {
@@ -358,7 +358,7 @@ test('opening again and again on a full disk adds no more than a page each time'
   expect(length).toBeLessThanOrEqual(2 * SEGMENT_BYTES + 12 * 4096);
 });
 
-test('making a segment leaves the reserve free', async () => {
+test('creating a segment leaves the reserve free', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 8 * SEGMENT_BYTES;
   const { log } = open(disk, { reserveBytes: 7 * SEGMENT_BYTES });
@@ -378,7 +378,7 @@ test('an idle log appends one empty batch, and only after one with records', asy
   await log.close();
 });
 
-test('the age of the oldest request that is not durable is told by the clock of the owner', async () => {
+test('the age of the oldest unsynced request is measured with the supplied clock', async () => {
   const disk = new SimulatedDisk();
   let now = 100;
   const { log } = open(disk, { clock: { monotonicMs: () => now, wallMs: () => 0 } });
@@ -399,7 +399,7 @@ test('the age of the oldest request that is not durable is told by the clock of 
   expect(log.oldestUnsyncedMs(150)).toBe(0);
 });
 
-test('a hole, a falling term or an entry newer than the hard state is refused as our own bug', () => {
+test('an index gap, a decreasing term or an entry newer than the hard state violates an invariant', () => {
   const { log } = open(new SimulatedDisk());
   log.persist(request(1, [entry(1, 2)], hardState(2)));
   const bad = [[entry(3, 2)], [entry(2, 1)], [entry(2, 3)], [entry(2, 2, SEGMENT_BYTES)]];
@@ -433,7 +433,7 @@ test('each synced write is reported with its duration and bytes', async () => {
   await log.close();
 });
 
-test('a large request that is being written, part by part, is no stuck disk', async () => {
+test('a large request that makes progress is not reported as a stuck disk', async () => {
   const disk = new SimulatedDisk();
   let now = 100;
   const clock = { monotonicMs: () => now, wallMs: () => 0 };
@@ -450,7 +450,7 @@ test('a large request that is being written, part by part, is no stuck disk', as
     await settle();
   }
   expect(now).toBeGreaterThan(2000);
-  // the making of a segment has steps that put no part of it on disk
+  // Some steps of creating a segment do not count as progress.
   expect(oldest).toBeLessThan(1000);
   expect(log.oldestUnsyncedMs(now)).toBe(0);
 });

@@ -1,12 +1,13 @@
 /**
- * The member's transaction log on disk: append with group commit, read back, tell what is durable.
+ * The member's transaction log on disk. It appends entries with group commit, reads them back and reports which
+ * requests are durable.
  *
- * Never more than one write is in flight. While it is, requests collect; when it is done they become
- * the next batch, which is one write call (and with O_DSYNC that is the sync). So a batch in the file
- * proves that every byte before it was durable: recovery builds on that.
+ * At most one write is in flight. Requests that arrive meanwhile are queued and form the next batch, which is a single
+ * write call (with O_DSYNC, that call is also the sync). A batch in the file therefore proves that every byte before it
+ * was durable. Recovery relies on this.
  *
- * Term and vote are written, both slots, before the batch with their request's entries. A commit hint
- * goes along with a batch and only when every entry of its request is in that batch or before it.
+ * The term and vote are written to both slots before the batch that contains their request's entries. A commit hint is
+ * written only as part of a batch, and only if all entries of its request are in that batch or an earlier one.
  */
 import { performance } from 'node:perf_hooks';
 import { invariant } from '#base/invariant.ts';
@@ -35,15 +36,15 @@ import { SegmentSupply } from './segment-supply.ts';
 
 const HOUSEKEEPING_MS = 1000;
 
-/** Counts since the log was opened; for metrics. */
+/** Counters since the log was opened, for metrics. */
 export interface LogStatistics {
   readonly appendedEntries: number;
   /** Bytes written in batches, padding included. */
   readonly appendedBytes: number;
-  /** Writes of batches that were synced. */
+  /** The number of synced batch writes. */
   readonly syncs: number;
   readonly segments: number;
-  /** Segments that were made from dropped ones, without filling them. */
+  /** The number of dropped segments that were reused without zero-filling. */
   readonly recycledSegments: number;
 }
 
@@ -53,9 +54,9 @@ export type CompleteLogOptions = Required<LogOptions>;
 interface Request {
   readonly persist: Persist;
   readonly arrivedMs: number;
-  /** Null when the log goes on, or it has been encoded. */
+  /** Null if the request has no restart, or the restart is already encoded. */
   restart: Persist['restart'];
-  /** Null when nothing is to be dropped, or it has been encoded. */
+  /** Null if the request has no truncation, or the truncation is already encoded. */
   truncation: Truncation | null;
   /** Entries already encoded, when the request did not fit one batch. */
   encoded: number;
@@ -63,16 +64,16 @@ interface Request {
   readonly level: number;
 }
 
-/** What the disk is doing. */
+/** One disk operation: an optional hard state write followed by an optional batch. */
 interface Step {
-  /** Null when term, vote and format level are as on disk. */
+  /** Null if the term, vote and format level on disk are current. */
   readonly hardState: HardState | null;
   readonly level: number;
-  /** The encoder's batch is written. */
+  /** Whether to write the encoder's batch. */
   readonly batch: boolean;
-  /** Requests at the head of the queue that are complete when it is done. */
+  /** The number of requests at the head of the queue that this step completes. */
   readonly requests: number;
-  /** The commit hint once it is. */
+  /** The commit hint after this step. */
   readonly commit: number;
 }
 
@@ -87,19 +88,19 @@ export class Log implements Disk {
   readonly #unlock: () => void;
   #position: number;
   #sequence: number;
-  /** There is a restart in the batch that is being written. */
+  /** The batch being written contains a restart record. */
   #restarting = false;
-  /** The last batch has records, so no mark covers it yet. */
+  /** The last batch has records, so no sync mark covers it yet. */
   #unmarked = false;
   /** Commit hint of the newest durable request. */
   #commit: number;
 
   #state: 'open' | 'closing' | 'closed' | 'failed' = 'open';
   #queue: Request[] = [];
-  /** What is being written, or 'room': waiting for the next segment. */
+  /** The write in progress, or 'room' while waiting for the next segment. */
   #step: Step | 'room' | null = null;
   #startedMs = 0;
-  /** When the disk last finished something that the queue waits for. */
+  /** The last time that the disk completed work that the queue was waiting for. */
   #progressMs = 0;
   readonly #written = (error: Error | null): void => this.#stepDone(error);
   #whenWritten: (() => void) | null = null;
@@ -107,14 +108,14 @@ export class Log implements Disk {
   readonly #accepted: AcceptedLog;
 
   #idleTimer: NodeJS.Timeout | undefined;
-  /** Something was written since the timer last looked. */
+  /** A batch was written since the idle timer last fired. */
   #busy = false;
   readonly #housekeeping: NodeJS.Timeout;
   #appendedEntries = 0;
   #appendedBytes = 0;
   #syncs = 0;
 
-  /** Only `openLog` makes logs. */
+  /** Use `openLog` instead of calling this directly. */
   constructor(
     options: CompleteLogOptions,
     hardStates: HardStateFile,
@@ -150,25 +151,25 @@ export class Log implements Disk {
       spares,
     );
     this.#supply.prepare();
-    // what a restart or a drop before the crash left to do
+    // Finish any segment drop or restart that a crash interrupted.
     this.dropBefore(this.#index.firstIndex);
     this.#housekeeping = setInterval(() => this.#supply.measure(), HOUSEKEEPING_MS);
     this.#housekeeping.unref();
   }
 
-  /** Of the oldest entry on disk; lastIndex + 1 when there is none. */
+  /** The index of the oldest entry on disk, or lastIndex + 1 if the log is empty. */
   get firstIndex(): number {
     return this.#index.firstIndex;
   }
 
-  /** Of the newest durable entry. */
+  /** The index of the newest durable entry. */
   get lastIndex(): number {
     return this.#index.lastIndex;
   }
 
   /**
-   * Bytes that the log can still take: the rest of its segment, segments that are made, and those that there
-   * is room for without touching the reserve and what is held. At 0 requests are held back.
+   * The bytes that the log can still accept: the rest of the current segment, the prepared segments, and the segments
+   * that fit on the disk without using the reserve or the space set by `holdFree`. At 0, requests wait.
    */
   get freeBytes(): number {
     return Math.max(0, this.#room) + this.#supply.freeBytes;
@@ -188,14 +189,14 @@ export class Log implements Disk {
     return this.#supply.space.totalBytes;
   }
 
-  /** Bytes of the segments that have entries, with what is still free in the last one. */
+  /** The total size of the segments in use, including the unused part of the last one. */
   get sizeBytes(): number {
     let sizeBytes = 0;
     for (const { header } of this.#segments) sizeBytes += header.sizeBytes;
     return sizeBytes;
   }
 
-  /** True while there is no room for the next segment. */
+  /** True while the disk has no space for the next segment. */
   get full(): boolean {
     return this.#supply.full;
   }
@@ -234,8 +235,8 @@ export class Log implements Disk {
   }
 
   /**
-   * See {@link Disk}. Only what is durable can be read. Throws LogCorruptionError or the system's error
-   * when the disk does not give back what was written.
+   * See {@link Disk}. Only durable entries can be read. Throws LogCorruptionError or a system error if the disk does
+   * not return the data that was written.
    */
   read(from: number, toExclusive: number, maxBytes: number): Entry[] {
     return readEntries(this.#files, this.#segments, this.#index, from, toExclusive, maxBytes);
@@ -247,8 +248,8 @@ export class Log implements Disk {
   }
 
   /**
-   * See {@link Disk}. Segments go whole, at once here and one after the other on the disk; the one that is
-   * appended to stays.
+   * See {@link Disk}. Only entire segments are dropped, and never the active one. They leave the index immediately and
+   * are removed from disk one at a time.
    */
   dropBefore(index: number): void {
     if (this.#state !== 'open' && this.#state !== 'closing') return;
@@ -260,7 +261,7 @@ export class Log implements Disk {
     this.#supply.retire(this.#segments.splice(0, count));
   }
 
-  /** Appends an empty batch with the sync mark if the last batch has none over it yet. */
+  /** Appends an empty batch as a sync mark if no mark covers the last batch yet. */
   idle(): void {
     if (this.#state !== 'open' || !this.#unmarked) return;
     this.#markWanted = true;
@@ -268,8 +269,8 @@ export class Log implements Disk {
   }
 
   /**
-   * Waits until everything accepted is durable (but not for room on a full disk), adds the mark, closes
-   * the files and gives the directory back. Requests that arrive meanwhile are ignored.
+   * Waits until all accepted requests are durable (but does not wait for space on a full disk), writes the sync mark,
+   * closes the files and unlocks the directory. Requests that arrive meanwhile are ignored.
    */
   async close(): Promise<void> {
     if (this.#state === 'closing' || this.#state === 'closed') return;
@@ -289,7 +290,7 @@ export class Log implements Disk {
     this.#unlock();
   }
 
-  /** Has the last batch marked when no other has followed it for a while. */
+  /** Schedules a sync mark for the last batch, in case no other batch follows it soon. */
   #watchForIdle(): void {
     const { idleMarkMs } = this.#options;
     if (idleMarkMs === 0 || this.#state !== 'open' || !this.#unmarked) return;
@@ -306,8 +307,8 @@ export class Log implements Disk {
   }
 
   /**
-   * A restart drops what waits to be written before it, so that is not written at all: it may wait for room that only
-   * the restart can make. It is reported when the restart is durable, which is in the next batch.
+   * Skips the queued writes that a restart makes obsolete. They could be waiting for space that only the restart can
+   * free. The skipped requests are reported as persisted when the restart, which is in the next batch, is durable.
    */
   #skipQueued(): void {
     for (const waiting of this.#queue) {
@@ -322,7 +323,7 @@ export class Log implements Disk {
     if (this.#step === null) this.#begin();
   }
 
-  /** Hands what is to be written next to the disk, if there is anything. */
+  /** Starts the next write, if there is one. */
   #begin(): void {
     if (this.#state === 'failed') return;
     const step = this.#next();
@@ -336,7 +337,7 @@ export class Log implements Disk {
     }
   }
 
-  /** What waits stays in the queue until there is a segment for it. */
+  /** Keeps requests queued until a segment is available. */
   async #waitForRoom(): Promise<void> {
     this.#step = 'room';
     await this.#supply.changed();
@@ -349,7 +350,7 @@ export class Log implements Disk {
     this.#progressMs = this.#options.clock.monotonicMs();
   }
 
-  /** What is to be written next, in the encoder; null when there is nothing, or no room for it. */
+  /** Encodes the next write. Returns null if there is nothing to write or no space for it. */
   #next(): Step | null {
     if (this.#queue.length === 0) {
       const mark = this.#markWanted && this.#unmarked && (this.#room > 0 || this.#roll());
@@ -379,7 +380,7 @@ export class Log implements Disk {
 
   #stepDone(error: Error | null): void {
     const step = this.#step;
-    invariant(step !== null && step !== 'room', 'the disk answers what it was given');
+    invariant(step !== null && step !== 'room', 'a disk completion must match a write in progress');
     this.#step = null;
     if (error !== null) this.#fail(error);
     if (this.#state === 'failed') {
@@ -388,7 +389,7 @@ export class Log implements Disk {
     }
     this.#progressed();
     const finished = this.#finish(step);
-    // the disk gets the next batch first; the owner is told while that is being written
+    // Start the next batch first, so that the callbacks run while the disk is busy.
     this.#begin();
     for (const request of finished) this.#options.onPersisted(request.persist.seq);
     this.#goOn();
@@ -409,12 +410,12 @@ export class Log implements Disk {
     });
   }
 
-  /** Bytes left in the tail for all but a restart. */
+  /** The bytes left in the tail segment, excluding the space reserved for a restart record. */
   get #room(): number {
     return this.#tail.header.sizeBytes - RESTART_ROOM_BYTES - this.#position;
   }
 
-  /** Goes on to the next segment; false when it is not ready. */
+  /** Switches to the next segment. Returns false if it is not ready. */
   #roll(): boolean {
     const next = this.#supply.take();
     if (next === null) return false;
@@ -423,7 +424,7 @@ export class Log implements Disk {
     return true;
   }
 
-  /** Encodes what fits one batch and starts the write; null when not even the first record fits. */
+  /** Encodes as many records as fit in one batch. Returns null if not even the first record fits. */
   #encode(mark: boolean): Step | null {
     const encoder = this.#encoder;
     encoder.start(this.#tail.header);
@@ -449,11 +450,11 @@ export class Log implements Disk {
     return { hardState: this.#news(hardState, level), level, batch, requests, commit };
   }
 
-  /** Encodes what fits of a request; true when that is all that was left of it. */
+  /** Encodes as much of a request as fits. Returns true if the request is now completely encoded. */
   #encodeRequest(request: Request): boolean {
     const { restart, truncation } = request;
     if (restart !== null) {
-      // it is in the batch of those before it that were skipped, whatever else that has
+      // The restart must share a batch with the requests that it skipped, so only the segment size limits it.
       const length = this.#encoder.length + recordBytes(0);
       if (length > this.#room + RESTART_ROOM_BYTES) return false;
       this.#encoder.restart(restart.index, restart.term);
@@ -483,7 +484,7 @@ export class Log implements Disk {
     return length <= this.#options.maxBatchBytes || this.#encoder.recordCount === 0;
   }
 
-  /** Null when term, vote and format level are as on disk: a commit hint alone is not written. */
+  /** Returns the hard state to write, or null if term, vote and level are unchanged. A commit hint does not count. */
   #news(hardState: HardState | null, level: number): HardState | null {
     const old = this.#hardStates.state;
     if (level > this.#hardStates.level) return hardState ?? old;
@@ -491,7 +492,7 @@ export class Log implements Disk {
     return hardState.term === old.term && hardState.vote === old.vote ? null : hardState;
   }
 
-  /** Takes in what a step made durable; returns the requests that are complete. */
+  /** Updates the in-memory state after a step is durable, and returns the completed requests. */
   #finish(step: Step): Request[] {
     this.#commit = step.commit;
     if (step.batch) {

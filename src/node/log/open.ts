@@ -1,4 +1,4 @@
-/** Opening a log: lock, recovery, a fresh tail segment, and only then a {@link Log} to append to. */
+/** Opens a log: locks the directory, runs recovery, creates a fresh tail segment and returns a {@link Log}. */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { invariant } from '#base/invariant.ts';
@@ -24,10 +24,9 @@ const LOCK_FILE = 'log-lock';
 const MIN_SEGMENT_BYTES = 64 * 1024;
 
 /**
- * Opens (or makes) the log in `options.directory`. Blocks until everything that recovery found is on
- * disk for sure (rule W7).
- * Throws errors with a `code`: LOG_LOCKED, LOG_CORRUPT, LOG_VERSION, LOG_WITHOUT_SNAPSHOT, KEY_MISSING, KEY_WRONG,
- * or the system's.
+ * Opens or creates the log in `options.directory`. Blocks until all recovered data is durable (rule W7). Throws errors
+ * with a `code`: LOG_LOCKED, LOG_CORRUPT, LOG_VERSION, LOG_WITHOUT_SNAPSHOT, KEY_MISSING, KEY_WRONG, or a system error
+ * code.
  */
 export function openLog(options: LogOptions): { log: Log; recovered: RecoveredLog } {
   const complete = withDefaults(options);
@@ -37,7 +36,7 @@ export function openLog(options: LogOptions): { log: Log; recovered: RecoveredLo
   let hardStates: HardStateFile | null = null;
   let opened: readonly Segment[] = [];
   try {
-    // a name that was made or removed just before the last crash may be in memory alone
+    // A directory entry created or removed just before the last crash may not be durable yet.
     files.syncDirectory(directory);
     const { ordinals, spares } = listSegments(files, directory);
     hardStates = openHardState(files, directory, ordinals.length > 0);
@@ -63,8 +62,8 @@ function openSegments(
   if (ordinals.length > 0) {
     return recoverLog(options, ordinals, ({ index, commit, sequence }) => {
       if (sequence < hardStates.mark) {
-        // cut like a torn write it would leave a commit hint that was meant for another log
-        const what = `the log ends after batch ${sequence}, and batch ${hardStates.mark} was durable`;
+        // Treating this as a torn write would leave a commit hint that refers to entries that are no longer in the log.
+        const what = `the log ends after batch ${sequence}, but batch ${hardStates.mark} was durable`;
         throw new LogCorruptionError(directory, 0, what);
       }
       if (snapshots === null) return null;
@@ -80,24 +79,30 @@ function openSegments(
   return createLog(options);
 }
 
-/** A term that a snapshot proves was there; whom this member voted for in it, if it did, would be on disk. */
+/** Raises the term to that of a snapshot. The vote is empty, because any vote in that term would be on disk. */
 function raiseTerm(hardStates: HardStateFile, term: number): void {
   const { state } = hardStates;
   if (state.term < term) hardStates.replace({ term, vote: '', commit: state.commit });
 }
 
-/** Term and vote; made first in an empty directory, so either without the other is a loss. */
+/**
+ * Opens the term and vote. This file is created first, so segments without it, or a term without segments, is a loss.
+ */
 function openHardState(files: Files, directory: string, hasSegments: boolean): HardStateFile {
   const name = path.join(directory, HARD_STATE_FILE);
   const exists = files.list(directory).includes(HARD_STATE_FILE);
   if (!exists && hasSegments) {
-    throw new LogCorruptionError(name, 0, 'the file with term and vote is missing');
+    throw new LogCorruptionError(name, 0, 'the term and vote file is missing');
   }
   if (!exists) HardStateFile.create(files, directory);
   const hardStates = HardStateFile.open(files, directory);
   if (hasSegments || hardStates.state.term === 0) return hardStates;
   hardStates.close();
-  throw new LogCorruptionError(directory, 0, 'term and vote are here but every segment is missing');
+  throw new LogCorruptionError(
+    directory,
+    0,
+    'the term and vote file exists, but every segment is missing',
+  );
 }
 
 function describe(
@@ -108,12 +113,12 @@ function describe(
   const { index, configEntries } = segments;
   const { term, vote, commit } = hardStates.state;
   if (term < index.lastTerm) {
-    const what = `term ${term} is older than the log's last entry, of term ${index.lastTerm}`;
+    const what = `the stored term ${term} is older than the log's last entry, which has term ${index.lastTerm}`;
     throw new LogCorruptionError(path.join(directory, HARD_STATE_FILE), 0, what);
   }
   const hint = Math.min(Math.max(commit, segments.commit), index.lastIndex);
   return {
-    // what was dropped from the head was committed
+    // Entries dropped from the head were committed.
     hardState: { term, vote, commit: Math.max(hint, index.firstIndex - 1) },
     firstIndex: index.firstIndex,
     lastIndex: index.lastIndex,
@@ -147,7 +152,7 @@ function withDefaults(options: LogOptions): CompleteLogOptions {
   const whole = segmentBytes % SEGMENT_HEADER_BYTES === 0;
   invariant(
     whole && segmentBytes >= MIN_SEGMENT_BYTES,
-    'segmentBytes is a multiple of 4 KiB ≥ 64 KiB',
+    'segmentBytes must be a multiple of 4 KiB and at least 64 KiB',
   );
   return complete;
 }

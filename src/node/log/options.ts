@@ -1,6 +1,4 @@
-/**
- * What the owner of a log gives to it and gets back when it opens: the public types of this room.
- */
+/** The public types of the log module: the options for opening a log, and the state that recovery returns. */
 import type { Clock } from '#base/clock.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
@@ -9,43 +7,41 @@ import type { Files } from './files.ts';
 import type { SnapshotDirectory } from './snapshot/files.ts';
 
 export interface LogOptions {
-  /** The log's own directory; made when missing. Only one process may have it open. */
+  /** The log's directory, created if missing. Only one process may have it open. */
   readonly directory: string;
   /** Everything up to the request `seq` is durable. Called in order, never from inside `persist`. */
   readonly onPersisted: (seq: number) => void;
-  /** A write or sync failed (rule W7). Called at most once; the log takes nothing any more. */
+  /** Called at most once, when a write or sync fails (rule W7). The log accepts no further requests. */
   readonly onFailed: (error: Error) => void;
   /**
-   * True: no room on the disk for the next segment; the log goes on until the current one is used up,
-   * then holds requests back. False: there is room again.
+   * Called with true when the disk has no space for the next segment. The log continues until the current segment is
+   * full, and then requests wait. Called with false when space is available again.
    */
   readonly onFull?: (full: boolean) => void;
-  /** Told of each write that was synced: how long it took and how many bytes it had. For metrics. */
+  /** Called after each synced write with its duration and size, for metrics. */
   readonly onSync?: (durationMs: number, bytes: number) => void;
   /** Size of a segment file in bytes; default 64 MiB. At least 64 KiB. */
   readonly segmentBytes?: number;
   /** Requests are merged into one write until it has this many bytes; default 4 MiB. */
   readonly maxBatchBytes?: number;
-  /** An idle log appends an empty batch with the sync mark within twice this time; default 50, 0 = only by `idle()`. */
+  /** An idle log writes a sync mark within twice this time. Default 50; with 0, only `idle()` writes one. */
   readonly idleMarkMs?: number;
-  /**
-   * Free bytes that making a segment must leave on the disk; default `reserveFor(segmentBytes)`.
-   */
+  /** The bytes that must remain free on the disk after creating a segment. Default `reserveFor(segmentBytes)`. */
   readonly reserveBytes?: number;
-  /** Where `oldestUnsyncedMs(nowMs)` gets the arrival times from: the clock that makes `nowMs`. */
+  /** The clock for request arrival times. It must be the clock that callers use for `oldestUnsyncedMs(nowMs)`. */
   readonly clock?: Clock;
   /**
-   * The member's snapshot files, already open. A log that lacks the newest one's entry begins anew after it; a log
-   * that begins behind all of them is refused. Default null: not looked at.
+   * The member's open snapshot directory. A log that lacks the last entry of the newest snapshot restarts after that
+   * snapshot. A log that starts after the end of every snapshot is refused. The default, null, skips these checks.
    */
   readonly snapshots?: SnapshotDirectory | null;
-  /** Keys for what is written and read; default none: plaintext. */
+  /** The encryption keys. By default there are none, and files are plaintext. */
   readonly keys?: KeyRing;
-  /** The file system; tests give a simulated one. */
+  /** The file system. Tests pass a simulated one. */
   readonly files?: Files;
 }
 
-/** What was on disk when the log was opened. */
+/** The state found on disk when the log was opened. */
 export interface RecoveredLog {
   /** `commit` is at most `lastIndex`. */
   readonly hardState: HardState;
@@ -59,7 +55,7 @@ export interface RecoveredLog {
   readonly terms: readonly TermRun[];
   /** The configuration entries (kind ENTRY_CONFIG) in the log, ascending. */
   readonly configEntries: readonly Entry[];
-  /** Bytes of a torn write, never acknowledged, that were cut off the end; for the start-up log line. */
+  /** The size of the unacknowledged torn write that recovery removed from the end, for the startup log line. */
   readonly cutBytes: number;
 }
 

@@ -1,23 +1,23 @@
 /**
- * Where entries are in the segment files, sparsely: a point at the first entry of a segment, at the
- * first after a truncation, and else once per SPACING_BYTES of log. From a point up to the index of the
- * next one, entries follow each other in the file in order. So memory is 40 bytes per 16 KiB of log.
+ * A sparse index from log index to position in the segment files. It stores a point for the first entry of each
+ * segment, for the first entry after a truncation, and otherwise once per SPACING_BYTES of log. Between two points,
+ * entries are consecutive in the file. Memory use is 40 bytes per 16 KiB of log.
  */
 import { invariant } from '#base/invariant.ts';
 
 const SPACING_BYTES = 16 * 1024;
 const FIELDS = 5;
 
-/** Where an entry's record is. */
+/** The location of an entry's record. */
 export interface Position {
   readonly index: number;
-  /** Of the segment. */
+  /** The segment's ordinal. */
   readonly ordinal: number;
-  /** Of the record, in bytes from the start of the file. */
+  /** The file offset of the record. */
   readonly recordAt: number;
-  /** Where the batch around it begins. */
+  /** The file offset of the enclosing batch. */
   readonly batchAt: number;
-  /** Where the records of that batch end. */
+  /** The file offset at which the records of that batch end. */
   readonly batchEnd: number;
 }
 
@@ -26,7 +26,7 @@ export class PositionIndex {
   #count = 0;
   #forced = true;
 
-  /** Notes that the entry `index`, the newest so far, is at this place. */
+  /** Records the position of entry `index`, which is the newest entry. */
   append(
     index: number,
     ordinal: number,
@@ -54,7 +54,7 @@ export class PositionIndex {
     this.#forced = false;
   }
 
-  /** Forgets entries with index >= from; the next one appended gets a point of its own. */
+  /** Removes the points of entries with index >= from. The next appended entry gets its own point. */
   truncate(from: number): void {
     while (this.#count > 0 && this.#fields[(this.#count - 1) * FIELDS] >= from) this.#count--;
     this.#forced = true;
@@ -89,7 +89,10 @@ export class PositionIndex {
       if (this.#fields[middle * FIELDS] <= index) low = middle;
       else high = middle - 1;
     }
-    invariant(this.#count > 0 && this.#fields[low * FIELDS] <= index, 'the entry is in the log');
+    invariant(
+      this.#count > 0 && this.#fields[low * FIELDS] <= index,
+      'the entry must be in the log',
+    );
     return low;
   }
 

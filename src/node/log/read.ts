@@ -1,4 +1,4 @@
-/** Reading entries back from the segments: find the nearest point before, walk from there, check each. */
+/** Reads entries from the segment files: seeks to the nearest index point, scans forward and verifies each entry. */
 import type { Entry } from '#node/raft/entry.ts';
 import { LogCorruptionError } from './errors.ts';
 import type { Files } from './files.ts';
@@ -20,9 +20,9 @@ const MIN_WINDOW_BYTES = 32 * 1024;
 const MAX_WINDOW_BYTES = 1 << 20;
 
 /**
- * Entries [from, toExclusive) that `index` knows: the first of them always, then as many as fit
- * `maxBytes` (payload and RECORD_HEADER_BYTES each). Empty when `from` is not in the log. Throws
- * {@link LogCorruptionError}, or the system's error.
+ * Returns the entries [from, toExclusive) that are in `index`: always the first, then as many as fit in `maxBytes`
+ * (each counts its payload plus RECORD_HEADER_BYTES). Returns none if `from` is not in the log. Throws
+ * {@link LogCorruptionError} or a system error.
  */
 export function readEntries(
   files: Files,
@@ -48,7 +48,7 @@ export function readEntries(
   return entries;
 }
 
-/** Stands on the record of one entry after the other. */
+/** Iterates over the records of consecutive entries. */
 class Cursor {
   readonly #files: Files;
   readonly #segments: readonly Segment[];
@@ -69,7 +69,7 @@ class Cursor {
     this.#windowBytes = windowBytes;
   }
 
-  /** Stands on `index`, which is in the log. */
+  /** Moves to entry `index`, which must be in the log. */
   seek(index: number): void {
     this.#jump(this.#index.positions.find(index));
     while (this.#current < index) {
@@ -78,16 +78,16 @@ class Cursor {
     }
   }
 
-  /** Payload length of the entry stood on, which has to be `index`. */
+  /** Returns the payload length of the current entry, which must be `index`. */
   payloadBytes(index: number): number {
     const reader = this.#load(RECORD_HEADER_BYTES);
     const at = this.#recordAt - reader.start;
     if (getUint53(reader.view, at + 16) !== index)
-      throw this.#corrupt(`entry ${index} is not here`);
+      throw this.#corrupt(`entry ${index} is not at its indexed position`);
     return reader.view.getUint32(at + 8, true);
   }
 
-  /** The entry stood on, checked. */
+  /** Verifies and returns the current entry. */
   entry(index: number): Entry {
     const reader = this.#load(recordBytes(this.payloadBytes(index)));
     const { bytes, view, segment } = reader;
@@ -121,7 +121,7 @@ class Cursor {
 
   #jump(number: number): void {
     const point = this.#index.positions.point(number);
-    if (point === null) throw new RangeError(`no position ${number}`);
+    if (point === null) throw new RangeError(`the position index has no point ${number}`);
     this.#number = number;
     this.#nextPoint = this.#index.positions.point(number + 1);
     this.#current = point.index;
@@ -136,14 +136,15 @@ class Cursor {
   #load(length: number): SegmentReader {
     const reader = this.#reader;
     if (reader === null || this.#recordAt + length > this.#batchEnd) {
-      throw this.#corrupt('a record runs over the end of its batch');
+      throw this.#corrupt('a record extends past the end of its batch');
     }
-    // a part of an encrypted batch proves nothing
+    // An encrypted batch can be authenticated only as a whole.
     const { cipher } = reader.segment.header;
     if (cipher !== null && !reader.loadBatch(this.#batchAt, this.#batchEnd - this.#batchAt)) {
-      throw this.#corrupt('the batch around this entry is damaged');
+      throw this.#corrupt('the batch that contains this entry is damaged');
     }
-    if (!reader.load(this.#recordAt, length)) throw this.#corrupt('a record runs over the file');
+    if (!reader.load(this.#recordAt, length))
+      throw this.#corrupt('a record extends past the end of the file');
     return reader;
   }
 

@@ -54,7 +54,7 @@ async function logOf(batches: Entry[][], mark: boolean): Promise<SimulatedDisk> 
   return disk.clone();
 }
 
-/** Opens a copy of `disk` after `damage`; the recovered log, or the error. */
+/** Opens a copy of `disk` after applying `damage`. Returns the recovered log or the error. */
 async function openDamaged(
   disk: SimulatedDisk,
   file: string,
@@ -72,12 +72,12 @@ async function openDamaged(
   }
 }
 
-test('a batch torn at any byte is cut whole, and what was durable before it stays', async () => {
+test('a batch torn at any byte is discarded entirely, and earlier durable batches are kept', async () => {
   const disk = await logOf([[entry(1)], [entry(2)], [entry(3), entry(4, 204)]], false);
   const start = FIRST_BATCH + 2 * BATCH_ALIGNMENT;
   const length = BATCH_HEADER_BYTES + 48 + 240;
   const end = alignUp(start + length, BATCH_ALIGNMENT);
-  // the payload of 204 bytes ends 4 bytes before its record does: that is padding
+  // The 204-byte payload is followed by 4 bytes of padding.
   const whole = start + length - 4;
   for (let at = start; at <= end; at++) {
     const found = await openDamaged(disk, FIRST, (bytes) => bytes.fill(0, at, end));
@@ -85,7 +85,7 @@ test('a batch torn at any byte is cut whole, and what was durable before it stay
   }
 });
 
-test('a log goes on after a torn batch was cut, and the torn bytes never come back', async () => {
+test('appends continue after a torn batch is discarded, and the torn bytes never reappear', async () => {
   const disk = await logOf([[entry(1)], [entry(2, 2000)]], false);
   disk.bytes(FIRST)[FIRST_BATCH + BATCH_ALIGNMENT + 90] ^= 1;
   const { log, recovered } = open(disk);
@@ -103,12 +103,12 @@ test('a log goes on after a torn batch was cut, and the torn bytes never come ba
   expect(again.log.read(2, 3, 100)).toEqual([entry(2, 5)]);
 });
 
-test('any changed bit of a batch under a mark is corruption, told with file and offset', async () => {
+test('any flipped bit in a batch covered by a sync mark is reported as corruption with file and offset', async () => {
   const disk = await logOf([[entry(1)], [entry(2), entry(3, 16)]], true);
   const start = FIRST_BATCH + BATCH_ALIGNMENT;
   const end = start + BATCH_HEADER_BYTES + 48 + 48;
   for (let at = start; at < end; at++) {
-    // the first payload has 10 bytes; up to the next record nothing is checked
+    // The first payload has 10 bytes. The padding after it is not checked.
     if (at >= start + BATCH_HEADER_BYTES + 42 && at < start + BATCH_HEADER_BYTES + 48) continue;
     const bit = 1 << (at % 8);
     const found = await openDamaged(disk, FIRST, (bytes) => {
@@ -120,7 +120,7 @@ test('any changed bit of a batch under a mark is corruption, told with file and 
   }
 });
 
-test('a changed bit of the last batch without a mark over it is a torn write', async () => {
+test('a flipped bit in the last batch is a torn write if no sync mark covers it', async () => {
   const disk = await logOf([[entry(1)], [entry(2), entry(3, 16)]], false);
   const start = FIRST_BATCH + BATCH_ALIGNMENT;
   for (let at = start; at < start + BATCH_HEADER_BYTES + 42; at++) {
@@ -131,7 +131,7 @@ test('a changed bit of the last batch without a mark over it is a torn write', a
   }
 });
 
-test('the mark itself may be damaged: it holds nothing', async () => {
+test('damage to the empty sync mark batch loses no entries', async () => {
   const disk = await logOf([[entry(1)], [entry(2)]], true);
   const found = await openDamaged(disk, FIRST, (bytes) => {
     bytes[FIRST_BATCH + 2 * BATCH_ALIGNMENT + 20] ^= 1;
@@ -139,14 +139,14 @@ test('the mark itself may be damaged: it holds nothing', async () => {
   expect(found).toMatchObject({ lastIndex: 2 });
 });
 
-test('a mark is found behind any number of damaged batches', async () => {
+test('a sync mark is found after any number of damaged batches', async () => {
   const disk = await logOf([[entry(1)], [entry(2)], [entry(3)], [entry(4, 3000)]], true);
   const from = FIRST_BATCH + BATCH_ALIGNMENT;
   const found = await openDamaged(disk, FIRST, (bytes) => bytes.fill(0x55, from, from + 4400));
   expect(found).toMatchObject({ code: 'LOG_CORRUPT', offset: from });
 });
 
-test('after opening, everything in the log is under a mark', async () => {
+test('after opening, a sync mark covers the entire log', async () => {
   const disk = await logOf([[entry(1)], [entry(2)]], false);
   await open(disk).log.close();
   for (const at of [FIRST_BATCH, FIRST_BATCH + BATCH_ALIGNMENT]) {
@@ -157,10 +157,10 @@ test('after opening, everything in the log is under a mark', async () => {
   }
 });
 
-test('bytes of a client that look like a batch with a mark do not count as one', async () => {
+test('client data that looks like a batch with a sync mark is not treated as one', async () => {
   const marked = await logOf([[entry(1)], [entry(2)]], true);
   const copied = marked.bytes(FIRST).slice(SEGMENT_HEADER_BYTES, SEGMENT_HEADER_BYTES + 8192);
-  // the same generation, the same places: only the salt differs
+  // The generation and offsets are the same. Only the salt differs.
   const disk = await logOf([[entry(1)], [{ ...entry(2), payload: copied }]], false);
   const found = await openDamaged(disk, FIRST, (bytes) => {
     bytes[FIRST_BATCH + BATCH_ALIGNMENT + BATCH_HEADER_BYTES + 3] ^= 1;
@@ -194,7 +194,7 @@ test('damage in a sealed segment is corruption, also in its last batch', async (
   }
 });
 
-test('the first batch of the last segment is torn: the log ends with the segment before it', async () => {
+test('if the first batch of the last segment is torn, the log ends in the previous segment', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   let index = 0;
@@ -212,7 +212,7 @@ test('the first batch of the last segment is torn: the log ends with the segment
   expect(record).toMatchObject({ lastIndex: index - 1 });
   const header = await openDamaged(disk, second, (bytes) => bytes.fill(0, SEGMENT_HEADER_BYTES));
   expect(header).toMatchObject({ lastIndex: index - 1, cutBytes: 0 });
-  // and the segment before it is sealed only if the header of the torn batch says so
+  // The previous segment counts as sealed only if the header of the torn batch is valid.
   const damageFirst = (disk: SimulatedDisk): SimulatedDisk => {
     const bytes = disk.bytes(FIRST);
     let end = bytes.length;
@@ -230,7 +230,7 @@ test('the first batch of the last segment is torn: the log ends with the segment
   expect(unsealed).toMatchObject({ lastIndex: index - 2 });
 });
 
-test('a segment that is missing, renamed, cut short or with a damaged header is corruption', async () => {
+test('a missing, renamed or truncated segment, or a damaged segment header, is corruption', async () => {
   const disk = await threeSegments();
   const second = segmentPath(DIRECTORY, 2);
   const expectCorrupt = (change: (copy: SimulatedDisk) => void, file: string): void => {
@@ -258,7 +258,7 @@ test('a segment that is missing, renamed, cut short or with a damaged header is 
   expect(() => open(shorter)).toThrow('should have');
 });
 
-test('another format version is refused by name, in a segment and in the hard state', async () => {
+test('an unsupported format version in a segment or the hard state is refused with LOG_VERSION', async () => {
   const newest = { [FIRST]: 2, [STATE]: 2 + FORMAT_LEVEL };
   for (const [file, supported] of Object.entries(newest)) {
     for (const found of [1, supported + 1]) {
@@ -271,7 +271,7 @@ test('another format version is refused by name, in a segment and in the hard st
   }
 });
 
-test('the hard state has the version that reads every entry that the log ever had', async () => {
+test('the hard state version reflects the highest format level that the log ever contained', async () => {
   const versions = (disk: SimulatedDisk): number[] => {
     const bytes = disk.bytes(STATE);
     return [bytes[8], bytes[8 + SLOT_BYTES]];
@@ -293,7 +293,7 @@ test('term and vote survive damage of either slot; without both the log is not o
   const state = path.join(DIRECTORY, 'state');
   for (let at = 0; at < 512; at += at < 64 ? 1 : 37) {
     for (const slot of [0, 4096]) {
-      // the version has a meaning of its own, and the padding after it none
+      // Skip the version field, which causes a different error.
       if (at >= 8 && at < 12) continue;
       const found = await openDamaged(disk, state, (bytes) => {
         bytes[slot + at] ^= 1;
@@ -318,7 +318,7 @@ test('hard state older than the log is corruption', async () => {
   expect(() => open(disk)).toThrow('older than the log');
 });
 
-test('F13: damage of the last batch is no torn write once a later term or vote is on disk', async () => {
+test('F13: damage to the last batch is corruption once a later term or vote is on disk', async () => {
   const disk = await logOf([[entry(1)], [entry(2)]], false);
   const damage = (bytes: Uint8Array): void => {
     bytes[FIRST_BATCH + BATCH_ALIGNMENT + 90] ^= 1;
@@ -338,7 +338,7 @@ test('F13: damage of the last batch is no torn write once a later term or vote i
   expect(found).toMatchObject({ code: 'LOG_CORRUPT' });
 });
 
-test('a read of a record that rotted since it was written throws instead of giving it out', async () => {
+test('reading a record that was corrupted after it was written throws', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk);
   const hardState = { term: 1, vote: '', commit: 0 };

@@ -1,13 +1,13 @@
 /**
- * Recovery: from the files in a directory to the log that they hold, as FORMAT.md §6 says.
+ * Recovers the log from the segment files in a directory, as specified in FORMAT.md §6.
  *
- * - Every record of every segment is checked.
- * - The tail is the last segment with a valid batch. All before it are sealed: a batch in a later
- *   segment was written only after they were durable.
- * - The first batch of the tail that is not whole is the end of the log (a torn write, cut), unless a
- *   valid batch anywhere after it says by its mark that it was durable: that is corruption.
- * - What was read from the tail may be in the page cache alone. It is copied to a new file, synced,
- *   and that file takes the tail's name (rule W7). Nothing is appended to the old one.
+ * - Every record of every segment is verified.
+ * - The tail is the last segment with a valid batch. All earlier segments are sealed: a batch in a later segment was
+ *   written only after they were durable.
+ * - The first incomplete batch in the tail is a torn write and ends the log. However, if the sync mark of any later
+ *   valid batch shows that it was durable, it is corruption.
+ * - Data read from the tail may exist only in the page cache. It is copied to a new file, which is synced and renamed
+ *   over the tail (rule W7). Nothing is appended to the old file.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
@@ -45,10 +45,10 @@ import {
 import { LEAST_SPARES } from './segment-supply.ts';
 
 const WINDOW_BYTES = 1 << 20;
-/** Room for appends in the segment that recovery makes, until a full-sized one is ready. */
+/** The space for appends in the tail that recovery creates, used until a full-size segment is ready. */
 export const TAIL_ROOM_BYTES = 4 << 20;
 
-/** The log begins anew after this entry. */
+/** The entry after which the log restarts empty. */
 export interface Restart {
   readonly index: number;
   readonly term: number;
@@ -66,17 +66,17 @@ export interface RecoveredSegments {
   readonly position: number;
   /** Sequence of the last batch. */
   readonly sequence: number;
-  /** For the next segment that is made. */
+  /** The generation for the next new segment. */
   readonly nextGeneration: number;
-  /** Bytes of a torn batch that were cut off; for the start-up log line. */
+  /** The size of the torn batch that was discarded, for the startup log line. */
   readonly cutBytes: number;
 }
 
 /** The files in the directory of a log. */
 export interface Listing {
-  /** Of the segments, ascending. */
+  /** The segment ordinals, ascending. */
   readonly ordinals: number[];
-  /** Paths of dropped segments that were kept to be used again. */
+  /** The paths of dropped segments that were kept for reuse. */
   readonly spares: string[];
 }
 
@@ -86,7 +86,7 @@ function isOwnTemporary(name: string): boolean {
   return ordinalOf(target) > 0 || isSpare(target) || target === HARD_STATE_FILE;
 }
 
-/** What is in the directory; temporary files are removed. Throws {@link LogCorruptionError}. */
+/** Lists the segments and spares, and removes temporary files. Throws {@link LogCorruptionError}. */
 export function listSegments(files: Files, directory: string): Listing {
   const ordinals: number[] = [];
   const spares: string[] = [];
@@ -105,7 +105,7 @@ export function listSegments(files: Files, directory: string): Listing {
   return { ordinals, spares };
 }
 
-/** Those of `spares` that can be used again; the others are removed. */
+/** Returns the spares that can be reused and removes the others. */
 export function usableSpares(place: SegmentPlace, spares: readonly string[]): string[] {
   return spares.filter((name, i) => {
     const usable = i < LEAST_SPARES && isUsable(place, name);
@@ -114,7 +114,7 @@ export function usableSpares(place: SegmentPlace, spares: readonly string[]): st
   });
 }
 
-/** Whether a spare has the right length, and, where segments are encrypted, was so itself. */
+/** Returns whether a spare has the right size and, if encryption is on, was itself encrypted. */
 function isUsable({ files, segmentBytes, keys }: SegmentPlace, name: string): boolean {
   const file = files.open(name);
   try {
@@ -127,7 +127,7 @@ function isUsable({ files, segmentBytes, keys }: SegmentPlace, name: string): bo
   }
 }
 
-/** Makes the first segment of a new log. */
+/** Creates the first segment of a new log. */
 export function createLog(place: SegmentPlace): RecoveredSegments {
   const index = new LogIndex(0, 0);
   const tail = createTail(place, 1, 1, {
@@ -150,18 +150,18 @@ export function createLog(place: SegmentPlace): RecoveredSegments {
   };
 }
 
-/** What was read, before anything is changed. */
+/** The log as read from disk, before recovery changes anything. */
 export interface FoundLog {
   readonly index: LogIndex;
   readonly commit: number;
-  /** Of the last whole batch. */
+  /** The sequence of the last complete batch. */
   readonly sequence: number;
 }
 
 /**
- * Reads the segments `ordinals` (from {@link listSegments}; not empty) and makes a new tail; if `restartAfter`
- * says so, the log begins anew in it. Throws {@link LogCorruptionError}, LogVersionError, what
- * `restartAfter` throws, or an error of the system.
+ * Reads the segments `ordinals` (a non-empty list from {@link listSegments}) and creates a new tail. If `restartAfter`
+ * returns an entry, the log restarts after it in the new tail. Throws {@link LogCorruptionError}, LogVersionError, a
+ * system error, or any error from `restartAfter`.
  */
 export function recoverLog(
   place: SegmentPlace,
@@ -226,7 +226,7 @@ class Replay {
   index = new LogIndex(0, 0);
   readonly configEntries: Entry[] = [];
   commit = 0;
-  /** Of the last whole batch; 0 before the first. */
+  /** The sequence of the last complete batch, or 0 before the first. */
   sequence = 0;
   /** Position of the tail in `segments`. */
   readonly tail: number;
@@ -248,7 +248,11 @@ class Replay {
     const stop = this.#batches(reader);
     const later = findBatch(reader, this.end, this.sequence + 1);
     if (later !== -1) {
-      throw this.#corrupt(reader, stop, `damaged, and the batch at ${later} says it was durable`);
+      throw this.#corrupt(
+        reader,
+        stop,
+        `the batch is damaged, but the batch at offset ${later} marks it as durable`,
+      );
     }
     const torn = reader.header(this.end);
     if (torn !== null) this.cutBytes = torn.length;
@@ -263,14 +267,14 @@ class Replay {
     return { index: this.index, commit: this.commit, sequence: this.sequence, end: this.end };
   }
 
-  /** Copies the batches of the tail to the same places in `file`, which belongs to `header`. */
+  /** Copies the batches of the tail to the same offsets in `file`, whose segment header is `header`. */
   readonly copyTail = (file: number, header: SegmentHeader): void => {
     const reader = new SegmentReader(this.#files, this.#segments[this.tail], WINDOW_BYTES);
     for (let at = SEGMENT_HEADER_BYTES; at < this.end; ) {
       const batch = reader.header(at);
-      // read twice: the medium may answer otherwise the second time
+      // Verify again, because the disk may return different data on the second read.
       if (batch === null || reader.firstBadRecord(at, batch) !== -1) {
-        throw this.#corrupt(reader, at, 'this batch was readable a moment ago');
+        throw this.#corrupt(reader, at, 'the batch became unreadable during recovery');
       }
       const from = at - reader.start;
       rebindBatch(reader.bytes, reader.view, from, batch.recordCount, header);
@@ -309,19 +313,21 @@ class Replay {
       throw this.#corrupt(next, SEGMENT_HEADER_BYTES, 'the first batch of the segment is damaged');
     }
     if (first.sequence !== this.sequence + 1) {
-      const what = `batch ${this.sequence + 1} to ${first.sequence - 1} of a sealed segment are damaged`;
+      const what = `batches ${this.sequence + 1} to ${first.sequence - 1} of a sealed segment are damaged`;
       throw this.#corrupt(reader, stop, what);
     }
   }
 
-  /** Applies whole batches from the start; leaves `end` behind the last; returns what stopped it. */
+  /**
+   * Applies complete batches from the start and sets `end` after the last. Returns the offset where reading stopped.
+   */
   #batches(reader: SegmentReader): number {
     this.end = SEGMENT_HEADER_BYTES;
     for (;;) {
       const header = reader.header(this.end);
       if (header === null) return this.end;
       if (this.sequence !== 0 && header.sequence !== this.sequence + 1) {
-        const what = `batch ${header.sequence} stands where ${this.sequence + 1} should`;
+        const what = `found batch ${header.sequence}, expected batch ${this.sequence + 1}`;
         throw this.#corrupt(reader, this.end, what);
       }
       const bad = reader.firstBadRecord(this.end, header);
@@ -336,14 +342,14 @@ class Replay {
     const { index } = this;
     const { start, bytes } = reader;
     if (header.lastIndex !== index.lastIndex || header.lastTerm !== index.lastTerm) {
-      const what = `the batch follows entry ${header.lastIndex}, the log ends at ${index.lastIndex}`;
+      const what = `the batch follows entry ${header.lastIndex}, but the log ends at entry ${index.lastIndex}`;
       throw this.#corrupt(reader, this.end, what);
     }
     index.startBatch(reader.segment.header.ordinal, start, this.end, header.length);
     walkRecords(reader.view, this.end - start, header.recordCount, {
       entry: (at, term, kind, recordAt, payloadAt, payloadEnd) => {
         if (at !== index.lastIndex + 1 || term < index.lastTerm) {
-          const what = `entry ${at} of term ${term} follows entry ${index.lastIndex} of ${index.lastTerm}`;
+          const what = `entry ${at} of term ${term} follows entry ${index.lastIndex} of term ${index.lastTerm}`;
           throw this.#corrupt(reader, recordAt + start, what);
         }
         index.entry(at, term, kind, recordAt);
@@ -369,18 +375,18 @@ class Replay {
 interface TailContent {
   readonly index: LogIndex;
   readonly commit: number;
-  /** Of the last batch that `copy` writes. */
+  /** The sequence of the last batch that `copy` writes. */
   readonly sequence: number;
   /** Where the batches that `copy` writes end. */
   readonly end: number;
   readonly copy: (file: number, header: SegmentHeader) => void;
-  /** Null when the log goes on. */
+  /** Null if the log does not restart. */
   readonly restart: Restart | null;
 }
 
 /**
- * Makes segment `ordinal` from `content` and a batch, empty but for a restart, whose mark covers all of it.
- * It takes the place of a file of that name in one step.
+ * Creates segment `ordinal` from `content`, followed by a batch whose sync mark covers all of it. That batch is empty
+ * except for an optional restart record. The new file atomically replaces any file with the same name.
  */
 function createTail(
   place: SegmentPlace,
@@ -391,7 +397,7 @@ function createTail(
   const { files, directory, segmentBytes, keys } = place;
   const { index, commit, sequence, end } = content;
   const tailRoom = Math.min(segmentBytes, TAIL_ROOM_BYTES);
-  // a tail that is opened again and again, while the disk is full, does not grow by that much each time
+  // Cap the size, so that a tail that is reopened repeatedly on a full disk does not grow by `tailRoom` each time.
   const least = BATCH_ALIGNMENT + RESTART_ROOM_BYTES;
   const room = Math.max(Math.min(segmentBytes + tailRoom - end, tailRoom), least);
   const sizeBytes = alignUp(end + room, SEGMENT_HEADER_BYTES);

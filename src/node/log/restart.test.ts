@@ -50,7 +50,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Appends entries [from, to] of `term`; `commit` is known with each. */
+/** Appends entries [from, to] of `term`, each with the commit hint `commit`. */
 async function append(log: Log, from: number, to: number, term = 1, commit = 0): Promise<void> {
   for (let index = from; index <= to; index++) {
     const hardState = { term, vote: 'v', commit };
@@ -66,7 +66,7 @@ async function publish(snapshots: SnapshotDirectory, index: number, term: number
   expect(error).toBeNull();
 }
 
-test('a log that is begun anew holds nothing, follows the snapshot, and keeps term and vote', async () => {
+test('a restarted log is empty, starts after the snapshot, and keeps the term and vote', async () => {
   const disk = new SimulatedDisk();
   const { log, persisted, snapshots } = open(disk);
   await append(log, 1, 30);
@@ -101,7 +101,7 @@ test('a crash at any step of a restart finds the old log or the new one, never a
   const first = open(prepared);
   await append(first.log, 1, 20);
   await first.log.close();
-  // without snapshots, so that opening itself decides nothing
+  // Open without snapshots, so that recovery does not restart the log itself.
   const disk = prepared;
   const { log } = open(disk, { snapshots: null });
   await settle();
@@ -127,12 +127,12 @@ test('a crash at any step of a restart finds the old log or the new one, never a
   expect([...outcomes].sort()).toEqual(['20: from old, 0', '41: from 41, 2']);
 });
 
-test('what waits behind a write when the log begins anew is reported, and is not in the log', async () => {
+test('requests queued before a restart are reported as persisted but are not in the log', async () => {
   const disk = new SimulatedDisk();
   const { log, persisted } = open(disk, { snapshots: null, maxBatchBytes: 20_000 });
   await append(log, 1, 5);
   disk.eager = false;
-  // the first of these takes several batches, of which one is on its way
+  // The first request spans several batches, and one of them is in flight.
   const entries = Array.from({ length: 10 }, (_, i) => entry(6 + i));
   log.persist(request(6, entries));
   log.persist(request(7, [entry(12)], { truncateFrom: 12 }));
@@ -153,14 +153,14 @@ test('what waits behind a write when the log begins anew is reported, and is not
   });
 });
 
-test('a log may begin anew below its end, when what it has there comes from a lost leader', async () => {
+test('a log can restart below its last index if its entries there are from a deposed leader', async () => {
   const disk = new SimulatedDisk();
   const { log } = open(disk, { snapshots: null });
   await append(log, 1, 20);
   const restart = { index: 12, term: 2 };
   const hardState = { term: 2, vote: '', commit: 12 };
   log.persist(request(21, [entry(13, 2)], { hardState, restart }));
-  // the head of the old log may go at the same time
+  // The head of the old log may be dropped at the same time.
   log.dropBefore(10);
   log.persist(
     request(22, [entry(13, 3)], { truncateFrom: 13, hardState: { ...hardState, term: 3 } }),
@@ -173,7 +173,7 @@ test('a log may begin anew below its end, when what it has there comes from a lo
   expect(again.log.read(13, 20, 1e6)).toEqual([entry(13, 3)]);
 });
 
-/** A log on a small disk with this many entries, as far as there is room. */
+/** Returns a log on a small disk after this many append requests, some of which may be waiting for space. */
 async function onSmallDisk(entries: number, payloadBytes: number): Promise<Opened> {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 4 * SEGMENT_BYTES;
@@ -186,13 +186,13 @@ async function onSmallDisk(entries: number, payloadBytes: number): Promise<Opene
   return opened;
 }
 
-test('a restart needs no room on the disk, and makes some', async () => {
+test('a restart needs no free disk space and frees some', async () => {
   for (const payloadBytes of [10, 500, 3000, 8300]) {
     const filled = await onSmallDisk(500, payloadBytes);
     const held = filled.persisted.length;
     expect(filled.log.full).toBe(true);
     await filled.log.close();
-    // up to the last one there is room for, and with more that wait: those are not written any more
+    // Fill the disk up to the last entry that fits, and beyond. Waiting entries are never written.
     for (const entries of [held - 1, held, held + 1, held + 7]) {
       const { log, persisted } = await onSmallDisk(entries, payloadBytes);
       expect(persisted).toHaveLength(Math.min(entries, held));
@@ -209,7 +209,7 @@ test('a restart needs no room on the disk, and makes some', async () => {
   }
 });
 
-test('opening begins the log anew after a snapshot that it has not reached', async () => {
+test('opening restarts the log after a snapshot that is beyond its end', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk);
   await append(first.log, 1, 20, 1, 20);
@@ -222,7 +222,7 @@ test('opening begins the log anew after a snapshot that it has not reached', asy
     lastIndex: 700,
     termBefore: 5,
     terms: [],
-    // a leader of term 5 there must have been: no vote was given in it
+    // The snapshot proves that term 5 had a leader. This member did not vote in it.
     hardState: { term: 5, vote: '', commit: 700 },
   });
   log.persist(request(1, [entry(701, 5)]));
@@ -242,7 +242,7 @@ test('opening keeps a log that has the entry of the newest snapshot', async () =
   expect(open(disk).recovered).toMatchObject({ firstIndex: 1, lastIndex: 20 });
 });
 
-test('opening gives up entries of a lost leader for a snapshot, but never committed ones', async () => {
+test('opening discards entries that conflict with a snapshot, but never committed ones', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk);
   await append(first.log, 1, 20, 1, 10);
@@ -255,7 +255,7 @@ test('opening gives up entries of a lost leader for a snapshot, but never commit
   expect(() => open(wrong)).toThrow(expect.objectContaining({ code: 'LOG_CORRUPT' }));
 });
 
-test('a damaged snapshot costs no log: the next older one decides', async () => {
+test('a damaged snapshot does not discard the log: the next older snapshot is used', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk);
   await append(first.log, 1, 20, 1, 20);
@@ -270,7 +270,7 @@ test('a damaged snapshot costs no log: the next older one decides', async () => 
   expect(snapshots.damaged).toMatchObject([{ index: 700, error: { file: newest } }]);
 });
 
-test('a log that begins behind every snapshot is refused, and nothing is changed', async () => {
+test('a log that starts after the end of every snapshot is refused, and nothing is changed', async () => {
   const disk = new SimulatedDisk();
   const first = open(disk);
   await append(first.log, 1, 30, 1, 30);
@@ -296,7 +296,7 @@ test('a log that begins behind every snapshot is refused, and nothing is changed
   expect(open(disk).recovered).toMatchObject({ firstIndex, lastIndex: 30 });
 });
 
-test('snapshots without a log are a log that was lost', async () => {
+test('snapshots without a log are reported as corruption', async () => {
   const disk = new SimulatedDisk();
   await publish(openSnapshots({ directory: '/snapshots', files: disk }), 5, 1);
   expect(() => open(disk)).toThrow(expect.objectContaining({ code: 'LOG_CORRUPT' }));

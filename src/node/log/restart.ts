@@ -1,11 +1,11 @@
 /**
- * Log and snapshots at opening: which of them the member goes on from.
+ * Decides on opening whether the member continues from its log or restarts the log after its newest snapshot.
  *
- * A crash may fall between the publishing of a fetched snapshot and the restart of the log after it; and a
- * snapshot that this member wrote itself may be of entries that a majority has, but its own log has not. In
- * both cases the log lacks the snapshot's last entry, which is committed, and what the log has instead
- * never will be: it begins anew after the snapshot. Before anything is dropped for its sake, the
- * snapshot is read and checked as a whole; a damaged one is set aside and the next older one decides.
+ * A crash can occur after a fetched snapshot is published but before the log restarts. A local snapshot can also cover
+ * entries that are durable on a majority but not in this member's log. In both cases the log lacks the snapshot's last
+ * entry, which is committed, and any conflicting entries in the log will never be committed. The log therefore restarts
+ * after the snapshot. Before any entry is discarded, the entire snapshot is read and verified. A damaged snapshot is
+ * excluded and the next older one is used.
  */
 import { LogCorruptionError, LogWithoutSnapshotError, SnapshotDamagedError } from './errors.ts';
 import type { LogIndex } from './log-index.ts';
@@ -13,9 +13,9 @@ import type { Restart } from './recovery.ts';
 import type { SnapshotDirectory } from './snapshot/files.ts';
 
 /**
- * The entry after which the log has to begin anew, or null when it goes on as it is. Throws
- * {@link LogWithoutSnapshotError}, {@link LogCorruptionError}, or the system's error.
- * @param commit entries up to here are known to be committed
+ * Returns the entry after which the log must restart, or null if the log continues unchanged. Throws
+ * {@link LogWithoutSnapshotError}, {@link LogCorruptionError} or a system error.
+ * @param commit the highest index known to be committed
  */
 export function restartAfter(
   directory: string,
@@ -33,7 +33,7 @@ export function restartAfter(
     const held = newest.index <= index.lastIndex ? index.terms.termAt(newest.index) : -1;
     if (held === newest.term) return null;
     if (held !== -1 && newest.index <= Math.max(commit, before)) {
-      const what = `entry ${newest.index} is committed with term ${held} here, with ${newest.term} in the snapshot`;
+      const what = `committed entry ${newest.index} has term ${held} in the log, but term ${newest.term} in the snapshot`;
       throw new LogCorruptionError(directory, 0, what);
     }
     if (isWhole(snapshots, newest.index)) return newest;

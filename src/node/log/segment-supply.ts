@@ -1,12 +1,12 @@
 /**
- * The segment files around the log's present one: the next is made ahead of need, in the background,
- * so that an append never waits for one and a full disk is seen while the current segment still has
- * room; those that the log has dropped from its head are taken away, oldest first, and used again.
+ * Preallocates and recycles log segment files. The next segment is created in the background, so that appends do not
+ * wait for it and a full disk is detected while the current segment still has space. Segments dropped from the head of
+ * the log are retired oldest first and reused.
  *
- * - A dropped segment is renamed (or removed) and the directory synced before the next one is touched:
- *   whatever a crash leaves, the ordinals have no gap.
- * - Only then may it become a segment again, by a new header with a generation of its own, synced before it
- *   gets its name. Its old batches have another generation and salt, so they never count (F4).
+ * - A dropped segment is renamed or removed, and the directory is synced, before the next one is touched. A crash
+ *   therefore never leaves a gap in the ordinals.
+ * - Only then can the file be reused. It gets a new header with a new generation, which is synced before the file is
+ *   renamed. Its old batches have a different generation and salt, so they are never valid (F4).
  */
 import { randomInt } from 'node:crypto';
 import type { DiskSpace } from './files.ts';
@@ -19,8 +19,8 @@ import {
 } from './segment.ts';
 
 /**
- * Dropped segments that are kept to be used again. A snapshot after a rest drops eight at once, and a new one has to be
- * written twice: so that many stay where they are a small part of the disk.
+ * Limits on the dropped segments kept for reuse. A snapshot after a quiet period drops eight at once, and a new segment
+ * must be written twice. Up to eight are therefore kept if they take only a small share of the disk.
  */
 export const LEAST_SPARES = 2;
 const MOST_SPARES = 8;
@@ -29,34 +29,34 @@ const SPARE_SHARE = 1 / 16;
 export interface SupplyOptions extends SegmentPlace {
   /** Bytes that must stay free on the disk. */
   readonly reserveBytes: number;
-  /** Generation of the first segment made here. */
+  /** The generation of the first segment to create. */
   readonly nextGeneration: number;
   readonly onFull: (full: boolean) => void;
-  /** Making a segment failed for another reason than space. */
+  /** Called if creating a segment fails for a reason other than lack of space. */
   readonly onFailed: (error: Error) => void;
-  /** A part of a segment is on disk. */
+  /** Called each time part of a new segment has been synced. */
   readonly onProgress: () => unknown;
 }
 
-/** A segment that the log has dropped and that still has its name. */
+/** A segment that the log has dropped but that is still on disk under its segment name. */
 interface Retired {
   readonly segment: Segment;
-  /** It has left its name: for this one, or for good when it is null. Undefined: it has not. */
+  /** The spare path after the rename, null after removal, or undefined before either. */
   movedTo: string | null | undefined;
 }
 
 export class SegmentSupply {
-  /** True after a segment could not be made for want of space, until one is made. */
+  /** True from when a segment cannot be created for lack of space until one is created. */
   full = false;
-  /** As last measured. */
+  /** The disk space as last measured. */
   space: DiskSpace;
-  /** Bytes that must stay free besides the reserve, for something else than segments. */
+  /** Bytes that must stay free in addition to the reserve, for files other than segments. */
   heldBytes = 0;
   readonly #options: SupplyOptions;
   #generation: number;
   #next: Segment | null = null;
   #ordinal: number;
-  /** Files of `segmentBytes` to be used again. */
+  /** Files of size `segmentBytes` that can be reused. */
   readonly #spares: string[];
   /** Oldest first. */
   readonly #retired: Retired[] = [];
@@ -67,7 +67,10 @@ export class SegmentSupply {
   #closed = false;
   #recycled = 0;
 
-  /** @param ordinal of the first segment to make, @param spares files that opening found */
+  /**
+   * @param ordinal the ordinal of the first segment to create
+   * @param spares the spare files found on opening
+   */
   constructor(
     options: SupplyOptions,
     ordinal: number,
@@ -81,12 +84,12 @@ export class SegmentSupply {
     this.#spares = [...spares];
   }
 
-  /** Segments that were made from dropped ones since the log was opened. */
+  /** The number of segments recycled since the log was opened. */
   get recycled(): number {
     return this.#recycled;
   }
 
-  /** Bytes of the segments that are made, and of those that there is room for. */
+  /** The bytes in prepared and spare segments, plus those of the segments that still fit on the disk. */
   get freeBytes(): number {
     const { segmentBytes, reserveBytes } = this.#options;
     const made = this.#spares.length + (this.#next === null ? 0 : 1);
@@ -94,7 +97,7 @@ export class SegmentSupply {
     return (made + Math.floor(room / segmentBytes)) * segmentBytes;
   }
 
-  /** The next segment if it is ready; the one after it is then made. */
+  /** Returns the next segment if it is ready, and starts preparing the one after it. */
   take(): Segment | null {
     const next = this.#next;
     if (next === null) return null;
@@ -103,20 +106,22 @@ export class SegmentSupply {
     return next;
   }
 
-  /** Resolves when a segment is ready, the disk turned out full, or on {@link wake}. One caller at a time. */
+  /**
+   * Resolves when a segment is ready, the disk is found to be full, or {@link wake} is called. One caller at a time.
+   */
   changed(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting = resolve;
     });
   }
 
-  /** Starts to make the next segment unless it is there or on its way. */
+  /** Starts creating the next segment unless it is ready or in progress. */
   prepare(): void {
     if (this.#next !== null || this.#making !== null || this.#closed) return;
     this.#making = this.#make();
   }
 
-  /** Takes dropped segments away, oldest first. Their files are closed. */
+  /** Closes dropped segments and removes or recycles them, oldest first. */
   retire(segments: readonly Segment[]): void {
     for (const segment of segments) {
       this.#options.files.close(segment.file);
@@ -125,7 +130,7 @@ export class SegmentSupply {
     this.#goOnRetiring();
   }
 
-  /** Measures the free space, then tries again what there was no room for. */
+  /** Measures the free space, then retries work that failed for lack of space. */
   measure(): void {
     if (this.#measuring !== null || this.#closed) return;
     this.#measuring = this.#measure();
@@ -137,7 +142,7 @@ export class SegmentSupply {
     this.#waiting = null;
   }
 
-  /** Waits for what is under way and closes the file of an unused segment. */
+  /** Waits for work in progress and closes the unused next segment. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#making;
@@ -164,7 +169,7 @@ export class SegmentSupply {
       };
       if (spare === undefined) {
         this.#next = await createSegment(this.#options, header, onProgress);
-        // until it is measured again
+        // An estimate until the next measurement.
         this.space = { ...this.space, freeBytes: this.space.freeBytes - segmentBytes };
       } else {
         this.#next = await recycleSegment(this.#options, spare, header);
@@ -179,7 +184,7 @@ export class SegmentSupply {
     } finally {
       this.#making = null;
     }
-    // a spare may have come while this looked for space
+    // A spare may have become available during the space check.
     if (this.full && this.#spares.length > 0) this.prepare();
   }
 
@@ -189,13 +194,13 @@ export class SegmentSupply {
     return !this.#short;
   }
 
-  /** There is no room for another segment. */
+  /** True if the disk has no space for another segment. */
   get #short(): boolean {
     const { segmentBytes, reserveBytes } = this.#options;
     return this.space.freeBytes < segmentBytes + reserveBytes + this.heldBytes;
   }
 
-  /** How many dropped segments are worth keeping: on a full disk only one that is waited for. */
+  /** The number of spares to keep. On a full disk, one is kept only if it is needed as the next segment. */
   get #sparesWanted(): number {
     if (this.#short) return this.#next === null ? 1 : 0;
     const share = Math.floor((SPARE_SHARE * this.space.totalBytes) / this.#options.segmentBytes);
@@ -219,17 +224,17 @@ export class SegmentSupply {
       }
       await this.#removeSpares();
     } catch (error) {
-      // a shortage of open files passes: `measure` tries again
+      // A shortage of file descriptors is temporary. `measure` retries.
       if (!isShortage(error)) onFailed(error as Error);
     } finally {
       this.#retiring = null;
     }
   }
 
-  /** Takes a dropped segment's name away; returns the one it has now, or null when it is gone. */
+  /** Renames a dropped segment to a spare and returns the new path, or removes it and returns null. */
   async #takeName({ header, path }: Segment): Promise<string | null> {
     const { files, directory, segmentBytes, keys } = this.#options;
-    // plaintext must not outlive its use behind a header that says encrypted
+    // Do not recycle a plaintext segment as an encrypted one, because its old content would remain on disk.
     const secret = header.cipher !== null || !keys.encrypts;
     const fits = secret && header.sizeBytes === segmentBytes;
     if (!fits || this.#spares.length >= this.#sparesWanted) {
@@ -241,7 +246,7 @@ export class SegmentSupply {
     return spare;
   }
 
-  /** Gives back the space of spares that are not wanted any more. */
+  /** Removes surplus spares to free their space. */
   async #removeSpares(): Promise<void> {
     while (this.#spares.length > this.#sparesWanted) {
       const spare = this.#spares.pop();
@@ -270,7 +275,7 @@ export class SegmentSupply {
   }
 }
 
-/** Nothing was written wrongly; the disk or the process's table of open files has no room just now. */
+/** Returns whether the error is a temporary shortage of disk space or file descriptors, which corrupts nothing. */
 function isShortage(error: unknown): boolean {
   const { code } = error as { code?: string };
   return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EMFILE' || code === 'ENFILE';

@@ -1,6 +1,6 @@
 /**
- * Segment files: names, making them (zero-filled in full and synced before they get their name, so an
- * append never allocates) or making them anew out of dropped ones, and reading them through a window.
+ * Names, creates, recycles and reads log segment files. A new segment is zero-filled and synced before it gets its
+ * final name, so an append never allocates disk blocks. Reads go through a sliding window buffer.
  */
 import path from 'node:path';
 import { invariant } from '#base/invariant.ts';
@@ -26,7 +26,7 @@ const SEGMENT_NAME = /^segment-([0-9]{12})$/;
 const SPARE_NAME = /^spare-[0-9]{12}$/;
 export const TEMPORARY_SUFFIX = '.tmp';
 const FILL_BYTES = 1 << 20;
-/** The file is synced after this many bytes, so that the disk never has to take a whole segment at once. */
+/** The file is synced after this many bytes, so that the disk never has to flush an entire segment at once. */
 const FILL_SYNC_BYTES = 8 << 20;
 
 /** A segment file that exists. */
@@ -47,7 +47,7 @@ export function ordinalOf(name: string): number {
   return match === null ? 0 : Number(match[1]);
 }
 
-/** Where the segment of this ordinal waits, once dropped, to be used again. */
+/** Returns the path under which a dropped segment is kept for reuse. */
 export function sparePath(directory: string, ordinal: number): string {
   return path.join(directory, `spare-${String(ordinal).padStart(12, '0')}`);
 }
@@ -56,11 +56,11 @@ export function isSpare(name: string): boolean {
   return SPARE_NAME.test(name);
 }
 
-/** Where segments are, and how they are made. */
+/** The directory of the segments and the settings for creating them. */
 export interface SegmentPlace {
   readonly files: Files;
   readonly directory: string;
-  /** Length of a segment that is made. */
+  /** The size of a new segment. */
   readonly segmentBytes: number;
   readonly keys: KeyRing;
 }
@@ -75,10 +75,14 @@ export function openSegment({ files, directory, keys }: SegmentPlace, ordinal: n
     const header = decodeSegmentHeader(bytes.subarray(0, count), name, keys);
     const size = files.sizeBytes(file);
     if (header.ordinal !== ordinal) {
-      throw new LogCorruptionError(name, 0, `this is segment ${header.ordinal}, renamed`);
+      throw new LogCorruptionError(
+        name,
+        0,
+        `the file was renamed: its header identifies it as segment ${header.ordinal}`,
+      );
     }
     if (header.sizeBytes !== size) {
-      const what = `the file has ${size} bytes and should have ${header.sizeBytes}`;
+      const what = `the file has ${size} bytes but should have ${header.sizeBytes}`;
       throw new LogCorruptionError(name, Math.min(size, header.sizeBytes), what);
     }
     return { header, path: name, file };
@@ -88,7 +92,7 @@ export function openSegment({ files, directory, keys }: SegmentPlace, ordinal: n
   }
 }
 
-/** Blocks while it fills `file` (just made) as an empty segment. Not synced. */
+/** Writes an empty segment to the newly created `file`. Blocks, and does not sync. */
 export function fillSegment(files: Files, file: number, header: SegmentHeader): void {
   const zeros = new Uint8Array(Math.min(FILL_BYTES, header.sizeBytes));
   for (let at = 0; at < header.sizeBytes; at += zeros.length) {
@@ -98,8 +102,8 @@ export function fillSegment(files: Files, file: number, header: SegmentHeader): 
 }
 
 /**
- * Makes an empty segment durably under its final name, without blocking. When it fails nothing is
- * left behind but, at worst, a temporary file that the next opening removes.
+ * Durably creates an empty segment under its final name, without blocking. A failure leaves at most a temporary file,
+ * which is removed when the log is next opened.
  */
 export async function createSegment(
   { files, directory }: SegmentPlace,
@@ -135,8 +139,8 @@ export async function createSegment(
 }
 
 /**
- * Makes a dropped segment of the same length a new empty one, durably, without blocking. Its old bytes
- * stay: they are of another generation. When it fails the file is gone, or already has its new name.
+ * Durably turns a spare of the same size into a new empty segment, without blocking. The old bytes remain, but belong
+ * to another generation. After a failure the file is either removed or already has its new name.
  */
 export async function recycleSegment(
   { files, directory }: SegmentPlace,
@@ -159,8 +163,8 @@ export async function recycleSegment(
 }
 
 /**
- * Reads a segment through a window of bytes that moves forward; `bytes`/`view` start at `start`. Batches in
- * it become plaintext when they are asked for, by `loadBatch`.
+ * Reads a segment through a sliding window. `bytes` and `view` begin at file offset `start`. `loadBatch` decrypts
+ * batches in the window on demand.
  */
 export class SegmentReader {
   readonly segment: Segment;
@@ -169,7 +173,7 @@ export class SegmentReader {
   /** Offset in the file of bytes[0]. */
   start = 0;
   #filled = 0;
-  /** What of the file is plaintext in the window. */
+  /** The file range in the window that is already decrypted. */
   #plainFrom = 0;
   #plainEnd = 0;
   readonly #files: Files;
@@ -181,7 +185,7 @@ export class SegmentReader {
     this.view = viewOf(this.bytes);
   }
 
-  /** Makes [at, at + length) of the file present; false when the file ends before. */
+  /** Loads [at, at + length) of the file into the window. Returns false if the file is too short. */
   load(at: number, length: number): boolean {
     if (at >= this.start && at + length <= this.start + this.#filled) return true;
     const size = this.segment.header.sizeBytes;
@@ -195,7 +199,7 @@ export class SegmentReader {
     this.start = at;
     this.#plainFrom = at;
     this.#plainEnd = at;
-    invariant(this.#filled === count, `${this.segment.path} kept its length`);
+    invariant(this.#filled === count, `${this.segment.path} must not shrink while it is open`);
     return true;
   }
 
@@ -216,13 +220,13 @@ export class SegmentReader {
     return bad === -1 ? -1 : bad + start;
   }
 
-  /** Makes the batch at `at` present in plaintext; false when the file ends before, or the batch is damaged. */
+  /** Loads the batch at `at` as plaintext. Returns false if the file is too short or the batch is damaged. */
   loadBatch(at: number, length: number): boolean {
     const { cipher } = this.segment.header;
     if (cipher === null) return this.load(at, length);
     const end = at + length;
     if (at >= this.#plainFrom && end <= this.#plainEnd) return true;
-    // what was decrypted in the window before has to be read again
+    // Bytes that were already decrypted in place must be read from the file again.
     if (at < this.#plainEnd) this.#filled = 0;
     if (!this.load(at, length)) return false;
     if (!decryptBatch(this.bytes, at - this.start, length, cipher, at)) return false;

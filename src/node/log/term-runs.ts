@@ -1,4 +1,4 @@
-/** The terms of the log's entries as runs of equal terms: small, because terms change seldom. */
+/** Stores the terms of the log entries with run-length encoding, which is compact because terms rarely change. */
 import type { TermRun } from './options.ts';
 
 export class TermRuns {

@@ -1,7 +1,7 @@
 /**
- * Random crashes of the snapshot directory: files are made, published, abandoned and removed on a
- * simulated disk; at a random moment the process is killed or the power fails, the disk fails or is full.
- * What is listed afterwards is whole, and everything that was reported published is listed.
+ * Randomized crash test for the snapshot directory. It creates, publishes, abandons and removes files on a simulated
+ * disk. At a random moment the process is killed, the power fails, or the disk fails or fills up. Afterward every
+ * listed file must be intact, and every file reported as published must be listed.
  */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
@@ -21,7 +21,7 @@ class Life {
   snapshots: SnapshotDirectory;
   #nextIndex = 1;
   #making: Making[] = [];
-  /** What each index has been given, whatever became of it. */
+  /** The bytes written for each index, whether or not the file was published. */
   readonly #contents = new Map<number, number[]>();
   /** Reported published, and not removed since. */
   readonly #kept = new Set<number>();
@@ -83,7 +83,7 @@ class Life {
       if (snapshots !== this.snapshots) return;
       if (error === null) {
         this.published++;
-        // it is listed a moment before this is called, and may be gone again
+        // The file is listed just before this callback runs, and may already have been removed.
         const listed = snapshots.files.some(({ index }) => index === making.index);
         if (listed) this.#kept.add(making.index);
       } else {
@@ -124,7 +124,7 @@ class Life {
       assert.ok(Buffer.compare(bytes, Uint8Array.from(this.#contents.get(index) ?? [])) === 0);
     }
     for (const index of this.#kept) assert.ok(listed.has(index), `file ${index} was published`);
-    // files of before: published by a process that had no time to say so, or removed in vain
+    // Also track files whose publication was not reported, or whose removal was not durable, before the crash.
     this.#kept.clear();
     for (const index of listed) this.#kept.add(index);
     const temporary = this.disk.list('/snapshots').filter((name) => name.endsWith('.tmp'));
@@ -138,7 +138,7 @@ function settle(): Promise<void> {
 
 const SEEDS = Number(process.env.SNAPSHOT_CRASH_SEEDS ?? 6);
 
-test('after any crash a snapshot that is listed is whole, and one that was published is listed', async () => {
+test('after any crash every listed snapshot is intact, and every published snapshot is listed', async () => {
   let published = 0;
   let failed = 0;
   const firstSeed = Number(process.env.SNAPSHOT_CRASH_SEED ?? Date.now() % 1_000_000);
@@ -156,7 +156,7 @@ test('after any crash a snapshot that is listed is whole, and one that was publi
     published += life.published;
     failed += life.failed;
   }
-  // the test tests something
+  // Check that both outcomes were covered.
   expect(published).toBeGreaterThan(SEEDS >= 6 ? 20 : -1);
   expect(failed).toBeGreaterThan(SEEDS >= 6 ? 2 : -1);
 });

@@ -21,7 +21,7 @@ function pathOf(index: number, term = 1): string {
   return `${DIRECTORY}/${snapshotName(index, term)}`;
 }
 
-/** Bytes that differ at every place and from one seed to the next. */
+/** Returns pseudo-random bytes for a seed. */
 function content(seed: number, length: number): Uint8Array {
   const random = new Prng(seed);
   return Uint8Array.from({ length }, () => random.below(256));
@@ -74,7 +74,7 @@ async function slicesOf(
   return Buffer.concat(slices);
 }
 
-test('slices give the same bytes as a read, and no damaged one', async () => {
+test('readInSlices returns the same bytes as read, and never damaged ones', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   const bytes = content(7, 9 * FRAME_CONTENT_BYTES + 77);
@@ -99,7 +99,7 @@ test('slices give the same bytes as a read, and no damaged one', async () => {
   await expect(slicesOf(snapshots, 6, 0, 1)).rejects.toMatchObject({ code: 'SNAPSHOT_GONE' });
 });
 
-test('lengths around the edge of a frame are kept, and none at all', async () => {
+test('empty content and lengths around a frame boundary round-trip', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   const lengths = [0, 1, FRAME_CONTENT_BYTES - 1, FRAME_CONTENT_BYTES, FRAME_CONTENT_BYTES + 1];
@@ -140,12 +140,12 @@ test('bytes wait in memory while the disk is slow, and are counted', async () =>
     sink.write(bytes);
     expect(sink.pendingBytes).toBe(i * FRAME_CONTENT_BYTES);
   }
-  // what does not fill a frame waits for more: nobody may wait for that to be written
+  // A partial frame waits for more data. It is not counted, so that no caller waits for it to be written.
   sink.write(bytes.subarray(0, 1000));
-  // a write takes sixteen frames
+  // One write holds sixteen frames.
   for (const left of [37, 21, 5]) {
     expect(sink.pendingBytes).toBe(left * FRAME_CONTENT_BYTES);
-    // space and file come before the first frame
+    // The space check and the file creation precede the first frame.
     for (let steps = left === 37 ? 3 : 1; steps > 0; steps--) {
       disk.step();
       await settle();
@@ -157,7 +157,7 @@ test('bytes wait in memory while the disk is slow, and are counted', async () =>
   expect(snapshots.read(1, 37 * FRAME_CONTENT_BYTES, 2000)).toEqual(bytes.slice(0, 1000));
 });
 
-test('an error at any step costs the file in the making and nothing else', async () => {
+test('an error at any step loses only the file being written', async () => {
   const bytes = content(4, 66 * FRAME_CONTENT_BYTES);
   let steps = 0;
   for (let failing = 0; failing <= steps; failing++) {
@@ -182,11 +182,11 @@ test('an error at any step costs the file in the making and nothing else', async
     expect(disk.list(DIRECTORY)).toHaveLength(listed.length);
     expect(open(disk).files.map(({ index }) => index)).toEqual(listed);
   }
-  // space, create, five writes of frames, sync and space on the way, the header, sync, rename, directory
+  // Space check, create, five frame writes, intermediate sync and space check, header, sync, rename, directory sync.
   expect(steps).toBe(2 + 5 + 2 + 4);
 });
 
-test('a disk that fills up costs the snapshot, tells when it is published, and gives the space back', async () => {
+test('a full disk fails the snapshot, reports the error on publish, and frees the space', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   await put(snapshots, 1, content(1, 1000));
@@ -210,11 +210,11 @@ test('a disk that fills up costs the snapshot, tells when it is published, and g
   expect(await told).toMatchObject({ code: 'ENOSPC' });
   expect(snapshots.files.map(({ index }) => index)).toEqual([1]);
   expect(snapshots.read(1, 0, 1000)).toEqual(content(1, 1000));
-  // there is room for a smaller one
+  // A smaller snapshot fits.
   await put(snapshots, 2, content(2, FRAME_CONTENT_BYTES));
 });
 
-test('the reserve of the disk is left alone', async () => {
+test('a snapshot does not use the disk reserve', async () => {
   const disk = new SimulatedDisk();
   disk.capacityBytes = 10 << 20;
   const reserveBytes = 4 << 20;
@@ -254,7 +254,7 @@ test('an abandoned file leaves nothing, and does not harm the next one of the sa
   expect(open(disk).read(9, 0, 1000)).toEqual(content(2, 300));
 });
 
-test('close drops what is not published and waits for what is', async () => {
+test('close discards unpublished files and waits for those being published', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   const open1 = snapshots.create(1, 1);
@@ -265,7 +265,7 @@ test('close drops what is not published and waits for what is', async () => {
   expect(disk.list(DIRECTORY)).toEqual([snapshotName(2, 1)]);
 });
 
-test('any changed bit is found before its content is given out, told with file and offset', async () => {
+test('any flipped bit is reported with file and offset before content is returned', async () => {
   const disk = new SimulatedDisk();
   const bytes = content(6, FRAME_CONTENT_BYTES + 500);
   await put(open(disk), 8, bytes);
@@ -283,14 +283,14 @@ test('any changed bit is found before its content is given out, told with file a
     expect(whole, `byte ${at}`).toThrow(expect.objectContaining(error));
     expect(() => snapshots.check(8)).toThrow(expect.objectContaining(error));
     await expect(snapshots.verify(8)).rejects.toMatchObject(error);
-    // the other frame is as it was, before and after the damage was met
+    // The other frame is readable both before and after the damage is detected.
     const [from, to] = offset === frameAt(0) ? [FRAME_CONTENT_BYTES, bytes.length] : [0, 1000];
     expect(snapshots.read(8, from, to - from)).toEqual(bytes.slice(from, to));
     expect(whole).toThrow('damaged');
   }
 });
 
-test('a frame of another place or of another file is not taken for the right one', async () => {
+test('a frame from another offset or another file is rejected', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   const bytes = new Uint8Array(2 * FRAME_CONTENT_BYTES);
@@ -306,7 +306,7 @@ test('a frame of another place or of another file is not taken for the right one
   expect(() => open(mixed).check(1)).toThrow('damaged');
 });
 
-test('a file with a damaged header, another name or another length is not listed, and goes with the next one', async () => {
+test('a file with a damaged header, wrong name or wrong length is not listed, and the next publish removes it', async () => {
   const disk = new SimulatedDisk();
   await put(open(disk), 1, content(1, 5000));
   await put(open(disk), 2, content(2, 5000));
@@ -334,7 +334,7 @@ test('a file with a damaged header, another name or another length is not listed
   }
 });
 
-test('a newer format version is refused by name and left alone', async () => {
+test('a newer format version is refused with LOG_VERSION', async () => {
   const disk = new SimulatedDisk();
   await put(open(disk), 1, content(1, 10));
   disk.bytes(pathOf(1))[8]++;
@@ -343,7 +343,7 @@ test('a newer format version is refused by name and left alone', async () => {
   );
 });
 
-test('a file that shrank since it was opened is damaged, not shorter', async () => {
+test('a file that shrank after it was opened is reported as damaged', async () => {
   const disk = new SimulatedDisk();
   const snapshots = open(disk);
   await put(snapshots, 1, content(1, FRAME_CONTENT_BYTES + 10));

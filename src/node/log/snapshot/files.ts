@@ -1,12 +1,12 @@
 /**
- * The member's snapshot files, in a directory of their own (FORMAT.md §9). A file has its name only
- * when its content is synced, so what is listed after a crash is whole.
+ * Manages the member's snapshot directory (FORMAT.md §9). A file gets its final name only after its content is synced,
+ * so every file listed after a crash is complete.
  *
- * Opening checks the header, name and length of each file, not the content: that may be hundreds of
- * gigabytes and is read anyway before it is used. Each frame is checked whenever it is read, so no damaged byte
- * ever gets out; `verify` reads a whole file without blocking for one that will be relied on later.
+ * Opening checks the header, name and length of each file. It does not check the content, which may be hundreds of
+ * gigabytes and is read before use anyway. Each frame is verified whenever it is read, so damaged bytes are never
+ * returned. `verify` checks an entire file without blocking, for a file that will be relied on later.
  *
- * Nothing but the directory's own lock (the identity's, on the data directory) keeps others out.
+ * The snapshot directory has no lock of its own. The identity lock on the data directory excludes other processes.
  */
 import path from 'node:path';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
@@ -29,13 +29,13 @@ import { FrameSink } from './sink.ts';
 const VERIFY_FRAMES = 16;
 
 export interface SnapshotOptions {
-  /** Made when missing. */
+  /** Created if missing. */
   readonly directory: string;
-  /** A file could not be removed; it is tried again at the next opening. */
+  /** Called if a file cannot be removed. Removal is retried after the next opening. */
   readonly onError?: (error: Error) => void;
-  /** Bytes that a snapshot in the making leaves free on the disk; default 0. Then it fails with ENOSPC. */
+  /** A snapshot being written fails with ENOSPC if fewer bytes than this are free on the disk. Default 0. */
   readonly reserveBytes?: number;
-  /** Keys for what is written and read; default none: plaintext. */
+  /** The encryption keys. By default there are none, and files are plaintext. */
   readonly keys?: KeyRing;
   readonly files?: Files;
 }
@@ -47,22 +47,22 @@ interface CompleteOptions extends SnapshotOptions {
   readonly files: Files;
 }
 
-/** A file that is there and cannot be used. */
+/** A snapshot file that exists but is unusable. */
 export interface DamagedSnapshot {
   readonly index: number;
   readonly error: SnapshotDamagedError;
 }
 
 /**
- * Opens (or makes) the snapshot directory and removes what was left half made. Throws LogVersionError for a file of
- * a newer version, or the system's error. Damaged files are not listed and stay where they are, for analysis,
- * until a snapshot is published.
+ * Opens or creates the snapshot directory and removes incomplete temporary files. Throws LogVersionError for a file of
+ * a newer version, or a system error. Damaged files are not listed, and are kept for analysis until the next snapshot
+ * is published.
  */
 export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   const { files = nodeFiles, keys = NO_KEYS, directory } = options;
   const complete = { ...options, files, keys, reserveBytes: options.reserveBytes ?? 0 };
   files.makeDirectory(directory);
-  // a name that was made just before the last crash may be in memory alone
+  // A directory entry created just before the last crash may not be durable yet.
   files.syncDirectory(directory);
   const found: SnapshotFile[] = [];
   const damaged: DamagedSnapshot[] = [];
@@ -84,15 +84,15 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   return new SnapshotDirectory(complete, found, damaged);
 }
 
-/** The name of a snapshot file that was being written. */
+/** Returns whether `name` is the temporary name of a snapshot file being written. */
 export function isTemporarySnapshot(name: string): boolean {
   if (!name.endsWith(TEMPORARY_SUFFIX)) return false;
   return snapshotOf(name.slice(0, -TEMPORARY_SUFFIX.length).replace(/\.\d+$/, '')) !== null;
 }
 
 /**
- * Gives every file of one directory its place in another, which is made when missing; nobody else has them open. A
- * file has a name in one of them at any time; who was interrupted does it again.
+ * Moves all snapshot files to another directory, which is created if missing. The files must not be open. Each file is
+ * in one of the two directories at all times, so an interrupted call can be repeated.
  */
 export function moveSnapshots(from: string, to: string, files: Files = nodeFiles): void {
   files.makeDirectory(to);
@@ -103,20 +103,20 @@ export function moveSnapshots(from: string, to: string, files: Files = nodeFiles
   files.syncDirectory(from);
 }
 
-/** Only {@link openSnapshots} makes these. */
+/** An open snapshot directory. Use {@link openSnapshots} to create one. */
 export class SnapshotDirectory implements SnapshotFiles {
   readonly #options: CompleteOptions;
   #list: readonly SnapshotFile[];
   #damaged: readonly DamagedSnapshot[];
   readonly #sinks = new Set<FrameSink>();
-  /** Indexes of files that were read whole since they were opened, and were right. */
+  /** The indexes of the files that have been fully verified since opening. */
   readonly #verified = new Set<number>();
   #sinkCount = 0;
-  /** The file that `read` was last asked for. */
+  /** The file of the most recent `read`. */
   #reading: Reading | null = null;
-  /** What `read` gives. */
+  /** The reused buffer that `read` returns. */
   #bytes = new Uint8Array(0);
-  /** Changes of names follow each other. */
+  /** Serializes renames and removals. */
   #names: Promise<void> = Promise.resolve();
 
   constructor(
@@ -133,7 +133,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     return this.#list;
   }
 
-  /** What cannot be used, for the log line. */
+  /** The unusable files, for logging. */
   get damaged(): readonly DamagedSnapshot[] {
     return this.#damaged;
   }
@@ -159,7 +159,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     return bytes;
   }
 
-  /** As {@link read}, for somebody who is far away: nothing blocks, and each slice is his. */
+  /** Like {@link read}, for a remote reader. Reads do not block, and the caller owns each slice. */
   async *readInSlices(
     index: number,
     offset: number,
@@ -181,7 +181,7 @@ export class SnapshotDirectory implements SnapshotFiles {
       reserveBytes: this.#options.reserveBytes,
       index,
       term,
-      // each has its own: one that was abandoned may still be on its way out
+      // Each sink has a unique temporary name, because an abandoned sink may still be removing its file.
       temporary: `${name}.${++this.#sinkCount}${TEMPORARY_SUFFIX}`,
       adopt: (file, temporary) => this.#inTurn(() => this.#adopt(file, temporary, name)),
     });
@@ -200,8 +200,8 @@ export class SnapshotDirectory implements SnapshotFiles {
   }
 
   /**
-   * Reads the whole file and checks it, without blocking for more than a piece of it. Rejects with
-   * SNAPSHOT_DAMAGED, SNAPSHOT_GONE or the system's error.
+   * Reads and verifies the entire file, blocking for only one chunk at a time. Rejects with SNAPSHOT_DAMAGED,
+   * SNAPSHOT_GONE or a system error.
    */
   async verify(index: number): Promise<void> {
     const { files } = this.#options;
@@ -225,7 +225,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     }
   }
 
-  /** Sets damaged files aside until the newest is whole. Rejects with the system's error. */
+  /** Excludes damaged files from the list until the newest one is intact. Rejects with a system error. */
   async verifyNewest(): Promise<void> {
     for (let newest = this.files.at(-1); newest !== undefined; newest = this.files.at(-1)) {
       try {
@@ -238,9 +238,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     }
   }
 
-  /**
-   * As {@link verify}, blocking: for opening, before there is anything to block. What was verified is not read again.
-   */
+  /** A blocking {@link verify}, for use at startup. A file that was already verified is not read again. */
   check(index: number): void {
     if (this.#verified.has(index)) return;
     const { files } = this.#options;
@@ -253,7 +251,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     }
   }
 
-  /** Takes a file that turned out damaged off the list. */
+  /** Removes a damaged file from the list. */
   setAside(index: number, error: SnapshotDamagedError): void {
     this.#list = this.#list.filter((file) => file.index !== index);
     this.#damaged = [...this.#damaged, { index, error }];
@@ -271,7 +269,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     this.#closeReading();
   }
 
-  /** Runs `work` when all changes of names before it are done. */
+  /** Runs `work` after all earlier renames and removals have finished. */
   #inTurn(work: () => Promise<void>): Promise<void> {
     const done = this.#names.then(work);
     this.#names = done.catch(() => {});
@@ -281,7 +279,7 @@ export class SnapshotDirectory implements SnapshotFiles {
   async #adopt(file: SnapshotFile, temporary: string, name: string): Promise<void> {
     const { files, directory } = this.#options;
     if (this.#list.some(({ index }) => index === file.index)) {
-      // the same image, made twice: the one that may be read at this moment stays
+      // The same snapshot was created twice. Keep the existing file, which may be in use by a reader.
       await files.removeAsync(temporary);
       return;
     }
@@ -289,7 +287,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     try {
       await files.syncDirectoryAsync(directory);
     } catch (error) {
-      // it has its name in memory at least: take it away again
+      // The rename is visible but may not be durable, so remove the file.
       await files.removeAsync(name).catch(() => {});
       throw error;
     }

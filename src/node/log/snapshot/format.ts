@@ -1,19 +1,19 @@
 /**
- * The bytes of a snapshot file, as FORMAT.md §9 defines them: one page of header, then the content cut
- * into frames of one size, each with a checksum of its own. So a read at any offset can check what it
- * returns, and a frame at the wrong place never passes. Pure functions over byte arrays.
+ * Encodes and decodes snapshot files as defined in FORMAT.md §9: a one-page header, then the content in fixed-size
+ * frames, each with its own checksum. A read at any offset can therefore verify its data, and a frame at the wrong
+ * offset is rejected. These functions work on byte arrays and do no I/O.
  */
 import { checksum } from '#node/log/checksum.ts';
 import type { FileCipher, KeyRing } from '#node/log/cipher.ts';
 import { LogVersionError, SnapshotDamagedError } from '#node/log/errors.ts';
 import { getUint53, setUint53, viewOf } from '#node/log/format.ts';
 
-/** Of snapshot files; rises when an older program could not read them. */
+/** The version of snapshot files. It increases when an older program could not read them. */
 export const SNAPSHOT_VERSION = 1;
 export const SNAPSHOT_HEADER_BYTES = 4096;
 /** A frame in the file; the last one of a file may be shorter. */
 export const FRAME_BYTES = 64 * 1024;
-/** The start of each frame: what proves that the rest is as it was written. */
+/** The size of the checksum or authentication tag at the start of each frame. */
 export const FRAME_CHECK_BYTES = 16;
 /** Bytes of content in a full frame. */
 export const FRAME_CONTENT_BYTES = FRAME_BYTES - FRAME_CHECK_BYTES;
@@ -21,7 +21,7 @@ const MAGIC = [0x48, 0x46, 0x53, 0x4e, 0x41, 0x50, 0, 0]; // "HFSNAP"
 const NOTHING = new Uint8Array(0);
 const NAME = /^snapshot-([0-9]{16})-([0-9]{16})$/;
 
-/** What the header of a snapshot file says. */
+/** The fields of a snapshot file header. */
 export interface SnapshotHeader {
   /** The last log entry that the snapshot covers, and its term. */
   readonly index: number;
@@ -68,7 +68,7 @@ export function encodeSnapshotHeader(header: SnapshotHeader): Uint8Array {
   return bytes;
 }
 
-/** Reads the header of `file`. Throws {@link SnapshotDamagedError}, {@link LogVersionError}, or for want of a key. */
+/** Decodes the header of `file`. Throws {@link SnapshotDamagedError}, {@link LogVersionError} or a key error. */
 export function decodeSnapshotHeader(
   bytes: Uint8Array,
   file: string,
@@ -76,7 +76,7 @@ export function decodeSnapshotHeader(
 ): SnapshotHeader {
   const view = viewOf(bytes);
   if (bytes.length < SNAPSHOT_HEADER_BYTES || MAGIC.some((byte, i) => bytes[i] !== byte)) {
-    throw new SnapshotDamagedError(file, 0, 'this is not a snapshot file of Holdfast');
+    throw new SnapshotDamagedError(file, 0, 'the file is not a Holdfast snapshot');
   }
   const version = view.getUint32(8, true);
   if (version > SNAPSHOT_VERSION) throw new LogVersionError(file, version, SNAPSHOT_VERSION);
@@ -92,7 +92,7 @@ export function decodeSnapshotHeader(
   };
 }
 
-/** Completes frame `number`: `bytes` has the check, still to be filled in, and the content, to its end. */
+/** Checksums or encrypts frame `number` in place. `bytes` is the space for the check, followed by the content. */
 export function sealFrame(
   bytes: Uint8Array,
   number: number,
@@ -109,7 +109,7 @@ export function sealFrame(
   view.setUint32(0, checksum(bytes, 4, bytes.length, salt), true);
 }
 
-/** The content of `bytes` if they are frame `number` as it was sealed, or null. */
+/** Verifies that `bytes` is the intact frame `number` and returns its content, or null. */
 export function openFrame(
   bytes: Uint8Array,
   number: number,

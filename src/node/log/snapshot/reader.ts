@@ -1,6 +1,4 @@
-/**
- * A snapshot file that is open for reading. No byte gets out of it whose frame was not checked.
- */
+/** Reads snapshot files. Every frame is verified before any of its bytes are returned. */
 import { invariant } from '#base/invariant.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { SnapshotDamagedError } from '#node/log/errors.ts';
@@ -27,7 +25,7 @@ export interface Reading {
   readonly frame: Uint8Array;
   /** Number of the frame last read; -1 when there is none. */
   number: number;
-  /** Its content, checked. */
+  /** The verified content of that frame. */
   content: Uint8Array;
 }
 
@@ -43,13 +41,13 @@ export function openReading(
     const count = files.read(file, bytes, 0, SNAPSHOT_HEADER_BYTES, 0);
     const header = decodeSnapshotHeader(bytes.subarray(0, count), place, keys);
     if (header.index !== identity.index || header.term !== identity.term) {
-      const what = `this is the snapshot of entry ${header.index} of term ${header.term}, renamed`;
+      const what = `the file was renamed: it is the snapshot of entry ${header.index} of term ${header.term}`;
       throw new SnapshotDamagedError(place, 0, what);
     }
     const size = files.sizeBytes(file);
     const expected = snapshotFileBytes(header.contentBytes);
     if (size !== expected) {
-      const what = `the file has ${size} bytes and should have ${expected}`;
+      const what = `the file has ${size} bytes but should have ${expected}`;
       throw new SnapshotDamagedError(place, Math.min(size, expected), what);
     }
     const frame = new Uint8Array(FRAME_BYTES);
@@ -92,7 +90,7 @@ export function checkFrames(
   for (let at = 0; at < expected; at += FRAME_BYTES) {
     const frame = bytes.subarray(at, Math.min(at + FRAME_BYTES, expected));
     const number = (start - SNAPSHOT_HEADER_BYTES + at) / FRAME_BYTES;
-    invariant(Number.isInteger(number), 'frames are read whole');
+    invariant(Number.isInteger(number), 'reads must be aligned to frames');
     const short = frame.length < frameBytes(reading.header, number);
     if (short || openFrame(frame, number, reading.header) === null) {
       const what = 'this part of the snapshot is damaged';
@@ -102,8 +100,8 @@ export function checkFrames(
 }
 
 /**
- * Bytes [offset, offset + maxBytes) of the content, fewer at its end, in slices of a frame at most: what a slice costs
- * is a tenth of a millisecond, and while the disk is read nothing waits. Throws {@link SnapshotDamagedError}.
+ * Yields bytes [offset, offset + maxBytes) of the content, or fewer at its end, in slices of at most one frame. Each
+ * slice takes about 0.1 ms of CPU time, and disk reads do not block. Throws {@link SnapshotDamagedError}.
  */
 export async function* readInSlices(
   files: Files,

@@ -1,8 +1,7 @@
 /**
- * A snapshot file in the making: bytes come in, frames go to a temporary file in the background, one
- * write at a time. The header, which says how long the content is, is written last; then the file is
- * synced and handed over to get its name. Whatever fails, the file is removed and nothing else is
- * touched: a full disk costs a snapshot, never the log.
+ * Writes a new snapshot file. Incoming bytes are split into frames and written to a temporary file in the background,
+ * one write at a time. The header, which contains the content length, is written last. The file is then synced and
+ * renamed. Any failure removes the file and affects nothing else, so a full disk fails the snapshot but never the log.
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
@@ -22,14 +21,14 @@ import {
   sealFrame,
 } from './format.ts';
 
-/** After this many bytes the file is synced, so that the log never waits behind more, and free space is looked at. */
+/** After this many bytes, sync the file and check free space. This bounds the data that a log sync waits behind. */
 const SYNC_BYTES = 4 << 20;
-/** Frames in one write. Each write takes a turn of the event loop, of which a busy member has some hundred a second. */
+/** Frames per write. Each write takes one event-loop iteration, and a busy member has only a few hundred per second. */
 const RUN_FRAMES = 16;
-/** Buffers of frames that are kept to be used again: as many as wait at most when a keyspace is walked. */
+/** The number of frame buffers kept for reuse, which is the most that are queued during a keyspace scan. */
 const SPARE_FRAMES = 64;
 
-/** What a sink needs from the room around it. */
+/** The dependencies and settings of a sink. */
 export interface SinkOptions {
   readonly files: Files;
   readonly keys: KeyRing;
@@ -37,9 +36,9 @@ export interface SinkOptions {
   readonly reserveBytes: number;
   readonly index: number;
   readonly term: number;
-  /** Where the bytes go until the file gets its name. */
+  /** The path of the file until it is published. */
   readonly temporary: string;
-  /** Gives the synced file its name, durably. */
+  /** Durably renames the synced file to its final name. */
   readonly adopt: (file: SnapshotFile, temporary: string) => Promise<void>;
 }
 
@@ -56,11 +55,11 @@ export class FrameSink implements SnapshotSink {
   /** Whole frames that wait to be written, oldest first. */
   readonly #waiting: Uint8Array[] = [];
   readonly #spare: Uint8Array[] = [];
-  /** Where frames stand one behind the other while they are written. */
+  /** The buffer in which frames are concatenated for one write. */
   #run = new Uint8Array(0);
   #contentBytes = 0;
   #unsynced = 0;
-  /** Resolves when the sink is done with its file, one way or the other; rejects with what `done` throws. */
+  /** Resolves when the file is published or discarded. Rejects if `done` throws. */
   readonly finished: Promise<void>;
 
   constructor(options: SinkOptions) {
@@ -74,14 +73,14 @@ export class FrameSink implements SnapshotSink {
     return this.#waiting.length * FRAME_CONTENT_BYTES;
   }
 
-  /** Why the file will not be made; null as far as is known. */
+  /** The error that failed this snapshot, or null if none has occurred so far. */
   get error(): Error | null {
     return this.#error;
   }
 
   /** See {@link SnapshotSink}. After a failure or `abandon` bytes are ignored. */
   write(bytes: Uint8Array): void {
-    invariant(this.#state !== 'publishing', 'nothing is written to a snapshot that is published');
+    invariant(this.#state !== 'publishing', 'a snapshot must not be written to after publish');
     if (this.#state === 'abandoned' || this.#error !== null) return;
     this.#contentBytes += bytes.length;
     for (let at = 0; at < bytes.length; ) {
@@ -94,15 +93,15 @@ export class FrameSink implements SnapshotSink {
   }
 
   publish(done: (error: Error | null) => void): void {
-    invariant(this.#state === 'open', 'a snapshot is published once');
+    invariant(this.#state === 'open', 'a snapshot can be published only once');
     this.#state = 'publishing';
     this.#done = done;
-    // the file may have failed long ago; its owner is told now, but never from inside
+    // The file may have failed earlier. Report that now, but never synchronously.
     if (this.#error !== null) void this.finished.then(() => this.#tell());
     this.#goOn();
   }
 
-  /** Drops the file. Nothing happens when it is published, or on its way to be. */
+  /** Discards the file. Does nothing once `publish` has been called. */
   abandon(): void {
     if (this.#state !== 'open') return;
     this.#state = 'abandoned';
@@ -122,7 +121,7 @@ export class FrameSink implements SnapshotSink {
     this.#wake = null;
   }
 
-  /** The life of the file. */
+  /** Writes the file, then publishes or removes it. */
   async #work(): Promise<void> {
     const { files, index, term, temporary, adopt } = this.#options;
     let published = false;
@@ -136,12 +135,12 @@ export class FrameSink implements SnapshotSink {
       this.#error = error as Error;
       this.#waiting.length = 0;
     }
-    // what cannot be removed now is removed at the next opening
+    // If removal fails now, the file is removed at the next opening.
     if (!published) await files.removeAsync(temporary).catch(() => {});
     if (this.#state === 'publishing') this.#tell();
   }
 
-  /** Makes the whole temporary file, synced; false when it is not wanted. */
+  /** Writes and syncs the temporary file. Returns false if the sink was abandoned. */
   async #makeFile(): Promise<boolean> {
     const { files, index, term, temporary } = this.#options;
     const file = await files.createAsync(temporary);
@@ -156,7 +155,7 @@ export class FrameSink implements SnapshotSink {
     }
   }
 
-  /** Writes frames as they come; true when the content is complete, false when it is not wanted. */
+  /** Writes frames as they arrive. Returns true when the content is complete, or false if the sink was abandoned. */
   async #writeFrames(file: number): Promise<boolean> {
     for (let number = 0; ; ) {
       if (this.#state === 'abandoned') return false;
@@ -179,7 +178,7 @@ export class FrameSink implements SnapshotSink {
     }
   }
 
-  /** Writes frames that follow each other; `first` is the number of the first. */
+  /** Writes consecutive frames, starting with frame number `first`. */
   async #writeRun(file: number, frames: readonly Uint8Array[], first: number): Promise<void> {
     const { files } = this.#options;
     const mostBytes = frames.length * FRAME_BYTES;
@@ -198,7 +197,7 @@ export class FrameSink implements SnapshotSink {
     await this.#checkSpace();
   }
 
-  /** A snapshot may take what is free, but not what the log needs to go on and to be opened again. */
+  /** Throws if the snapshot is using the space that the log needs to continue and to be reopened. */
   async #checkSpace(): Promise<void> {
     const { files, temporary, reserveBytes } = this.#options;
     const { freeBytes } = await files.spaceAsync(path.dirname(temporary));

@@ -1,6 +1,6 @@
 /**
- * What the crash test expects: the log that a prefix of the requests makes, with what opening does about
- * a snapshot that the log has not reached. Slow and simple on purpose.
+ * The reference model for the crash test. It computes the log that results from a prefix of the requests, including the
+ * restart that opening performs for a snapshot beyond the log. It is deliberately simple and slow.
  */
 import assert from 'node:assert/strict';
 import type { Entry } from '#node/raft/entry.ts';
@@ -8,7 +8,7 @@ import type { HardState } from '#node/raft/hard-state.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { RecoveredLog } from '../options.ts';
 
-/** The log as it should be; `entries` follow `base`. Those that the log has dropped stay here. */
+/** The expected log. `entries` follow `base`, and include entries that the real log has dropped from its head. */
 export interface Model {
   readonly base: Base;
   readonly entries: readonly Entry[];
@@ -50,14 +50,14 @@ export function apply(model: Model, requests: readonly Persist[]): Model {
   return { base, entries, hardState };
 }
 
-/** The log that is opened where `model` is on disk and this is the newest snapshot. */
+/** Returns the expected log after opening, given `model` on disk and the newest snapshot. */
 export function opened(model: Model, newest: Base | undefined): Model {
   if (newest === undefined || termAt(model, newest.index) === newest.term) return model;
   if (newest.index < model.base.index) return model;
   return { base: newest, entries: [], hardState: model.hardState };
 }
 
-/** The states that a crash may leave: each whole request, and each part of the next. */
+/** Yields the states that a crash may leave: after each complete request, and after each part of the next one. */
 export function* prefixes(
   model: Model,
   requests: readonly Persist[],
@@ -73,7 +73,7 @@ export function* prefixes(
   }
 }
 
-/** Whether `recovered` with its entries is what `model` says, its head dropped up to anywhere. */
+/** Returns whether `recovered` and its entries match `model`, allowing any part of the head to be dropped. */
 export function isSame(recovered: RecoveredLog, entries: readonly Entry[], model: Model): boolean {
   const { firstIndex, lastIndex } = recovered;
   if (firstIndex <= model.base.index || lastIndex !== lastIndexOf(model)) return false;
@@ -91,7 +91,7 @@ function sameEntries(a: readonly Entry[], b: readonly Entry[]): boolean {
   return true;
 }
 
-/** What a recovered log says about its own entries is true. */
+/** Asserts that the config entries and term runs of a recovered log match its entries. */
 export function assertDescribed(recovered: RecoveredLog, entries: readonly Entry[]): void {
   assert.deepEqual(
     recovered.configEntries,

@@ -1,7 +1,7 @@
 /**
- * The process that kill.test.ts kills: `node kill-child.ts DIRECTORY [KEY-FILE]` opens log and snapshots there,
- * says what it found, then appends as fast as it can and writes each index to stdout once it is durable. Now
- * and then it publishes a snapshot and drops the log before the last one.
+ * The process that kill.test.ts kills. `node kill-child.ts DIRECTORY [KEY-FILE]` opens the log and snapshots, prints
+ * the recovered state, then appends as fast as it can and prints each index once it is durable. It periodically
+ * publishes a snapshot and drops the log before the previous one.
  */
 import fs from 'node:fs';
 import path from 'node:path';

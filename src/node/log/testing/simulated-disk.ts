@@ -1,7 +1,7 @@
 /**
- * A disk in memory for tests, as unkind as real ones: what was not synced survives a power cut by
- * chance, sector by sector; unsynced names likewise; a killed process leaves the page cache behind; it
- * fills up; writes fail and hang. Asynchronous operations take effect one by one in `step`.
+ * An in-memory disk for tests that reproduces the failures of real disks. Each unsynced sector and directory entry
+ * survives a power cut at random. A killed process leaves the page cache intact. The disk can fill up, and writes can
+ * fail or hang. Asynchronous operations take effect one at a time in `step`.
  */
 import path from 'node:path';
 import type { Prng } from '#base/prng.ts';
@@ -32,20 +32,22 @@ interface Pending {
 export class SimulatedDisk implements Files {
   /** Total size; writes that make files longer than this in sum fail with ENOSPC. */
   capacityBytes = 1 << 30;
-  /** Asked before each asynchronous operation; an error makes it fail. A failed sync leaves clean pages. */
+  /**
+   * Called before each asynchronous operation, which fails if an error is returned. A failed sync marks pages clean.
+   */
   fault: ((operation: string) => Error | null) | null = null;
   /** When true, asynchronous operations are done at once instead of in {@link step}. */
   eager = true;
-  /** Blocking syncs that still work; the power fails in the one after. */
+  /** The number of blocking syncs that still succeed. The power fails during the next one. */
   syncsLeft = Number.POSITIVE_INFINITY;
-  /** The process that used it is gone: everything asynchronous fails. */
+  /** The process that used this disk has died, so all asynchronous operations fail. */
   dead = false;
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
   readonly #open = new Map<number, Inode>();
   #nextFile = 3;
-  /** The append under way, and what was there before it. */
+  /** The append in progress, and the bytes that it overwrote. */
   #writing: { inode: Inode; position: number; before: Uint8Array } | null = null;
   #pending: Pending[] = [];
   readonly #locks = new Set<string>();
@@ -70,8 +72,8 @@ export class SimulatedDisk implements Files {
   }
 
   /**
-   * The disk as the next process finds it after this one was killed: page cache and all, but of a write
-   * under way only the first pages.
+   * Returns the disk as the next process finds it after a kill. The page cache survives, but only the first pages of a
+   * write in progress do.
    */
   killed(random: Prng): SimulatedDisk {
     const write = this.#writing;
@@ -83,9 +85,9 @@ export class SimulatedDisk implements Files {
     return this.clone();
   }
 
-  /** The disk after a power cut: of what was not synced, each sector and name is there by chance. */
+  /** Returns the disk after a power cut. Each unsynced sector and directory entry survives at random. */
   powerCut(random: Prng): SimulatedDisk {
-    // a journal keeps changes of names in order; nothing says that a file system has one
+    // A journal keeps directory changes in order, but not every file system has one.
     const ordered = random.chance(0.5);
     const kept = random.below(this.#nameChanges.length + 1);
     this.#nameChanges.forEach((change, i) => {
@@ -113,7 +115,7 @@ export class SimulatedDisk implements Files {
     }));
   }
 
-  /** The bytes of a file, to look at or to damage (on the medium and in the cache). */
+  /** Returns the bytes of a file, to inspect or to damage both on the medium and in the cache. */
   bytes(name: string): Uint8Array {
     const inode = this.#inode(name);
     inode.durable = inode.cached;
@@ -220,7 +222,7 @@ export class SimulatedDisk implements Files {
     return { freeBytes, totalBytes: this.capacityBytes };
   }
 
-  /** What is written reaches the page cache at once, so that a kill or power cut meets it half done. */
+  /** The data reaches the page cache immediately, so that a kill or power cut can leave a partial write. */
   append(
     file: number,
     bytes: Uint8Array,
@@ -359,7 +361,7 @@ async function tell(work: Promise<void>, done: (error: Error | null) => void): P
   done(failure);
 }
 
-/** An error as the system gives it. */
+/** Creates an error in the form of a Node system error. */
 export function systemError(code: string, what: string): Error {
   return Object.assign(new Error(`${code}: ${what}`), { code });
 }
