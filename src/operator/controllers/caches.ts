@@ -1,4 +1,4 @@
-/** The caches of what is watched, with their indexes. */
+/** Creates the caches of the watched Kubernetes objects, with their indexes. */
 import { Cache } from '#kube/cache.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -27,7 +27,7 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
       };
     case 'Snapshot':
       return {
-        // Of a copy only its status has the name.
+        // A Snapshot that is a copy has the cluster name only in its status.
         [INDEX.refers]: (object) =>
           within(object, [
             stringAt(object, 'spec', 'clusterName') || stringAt(object, 'status', 'clusterName'),

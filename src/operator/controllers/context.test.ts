@@ -8,7 +8,7 @@ function object(kind: string, name: string): KubeObject {
   return { apiVersion: 'holdfast.dev/v1alpha1', kind, metadata: { name, namespace: 'app' } };
 }
 
-test('a User matters to the clusters of its ACLs, and to those that admit it without an ACL', () => {
+test('a User affects the clusters of its ACLs, and clusters that still have it applied after their ACL is deleted', () => {
   const refers = { ACL: ['app/ada'], MemoryCluster: ['app/my-acl'] };
   const caches = Object.fromEntries(
     WATCHED.map((kind) => {

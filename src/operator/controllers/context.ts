@@ -1,4 +1,4 @@
-/** What every controller works with: the API server, the caches, members, metrics, and each other. */
+/** Defines the context that all controllers share: the API client, the caches, the metrics and the work queues. */
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
@@ -39,18 +39,18 @@ export interface World {
   readonly log: OperatorLog;
   readonly caches: Readonly<Record<WatchedKind, Cache>>;
   readonly secrets: SecretReader;
-  /** Has `kind`'s controller look at the object soon. */
+  /** Queues the object for a reconcile by the controller of `kind`. */
   readonly enqueue: (kind: Kind, key: string) => void;
-  /** Cluster key → the users in force there, as the cluster's controller last saw them. */
+  /** The applied users by cluster key, as the MemoryCluster controller last observed them. */
   readonly usersInForce: Map<string, UsersInForce>;
 }
 
 export interface UsersInForce {
   readonly aclName: string;
-  /** Applied by every member. */
+  /** True if every member has applied the users. */
   readonly applied: boolean;
   readonly userNames: readonly string[];
-  /** Users that members leave out: a member's name and why, by the user's name. */
+  /** Users that a member rejected, by user name. Each value has the member's name and the reason. */
   readonly refused: Readonly<Record<string, string>>;
 }
 
@@ -58,13 +58,16 @@ export interface UsersInForce {
 export const INDEX = {
   /** Objects of a cluster: `namespace/cluster`, by label. */
   cluster: 'cluster',
-  /** ACLs by the users, MemoryClusters by the ACL, Snapshots by the cluster that they name: `namespace/name`. */
+  /** ACLs by user, MemoryClusters by ACL, and Snapshots by cluster. The key is the referenced `namespace/name`. */
   refers: 'refers',
-  /** Pods of couriers by their Job: `namespace/name`. */
+  /** Pods of backup jobs, by the Job's `namespace/name`. */
   courier: 'courier',
 } as const;
 
-/** The clusters that a User matters to: their ACL names it, or they admit it though their ACL is gone. */
+/**
+ * Returns the clusters that a User affects: their ACL lists the user, or their ACL is deleted and the user is still
+ * applied.
+ */
 export function clustersOfUser(
   { caches, usersInForce }: Pick<World, 'caches' | 'usersInForce'>,
   key: string,
@@ -82,7 +85,10 @@ export function clustersOfUser(
   return [...new Set([...naming, ...admitting])];
 }
 
-/** An object of ours with defaults filled in, or what is wrong with it. A newer CRD's fields are ignored. */
+/**
+ * Parses a Holdfast resource and fills in defaults, or returns the validation errors. Fields of a newer CRD are
+ * ignored.
+ */
 export function parsed<K extends Kind>(kind: K, object: KubeObject): Parsed<ResourceOf[K]> {
   return parseManifest(kind, object, { unknownFields: 'ignore' });
 }

@@ -1,6 +1,6 @@
 /**
- * Puts the parts together: a Reflector for each watched kind and namespace, a queue for each of our kinds,
- * and who is looked at when something changes. Handlers of changes only enqueue keys.
+ * Assembles the operator: a Reflector for each watched kind and namespace, a work queue for each Holdfast kind, and the
+ * rules for which objects are reconciled after a change. Change handlers only enqueue keys.
  */
 import type { Kind } from '#api/kinds.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
@@ -27,10 +27,10 @@ import type { WatchedKind, World } from './context.ts';
 
 export interface HoldfastOptions extends ProcessOptions {
   readonly operator: OperatorConfig;
-  /** Empty: all. */
+  /** The namespaces to watch; empty means all. */
   readonly namespaces: readonly string[];
   readonly metrics: Metrics;
-  /** This replica, for Events. */
+  /** The name of this operator replica, for Events. */
   readonly instance: string;
 }
 
@@ -41,7 +41,7 @@ const CONCURRENCY: Readonly<Record<Kind, number>> = {
   ACL: 4,
   Snapshot: 4,
 };
-/** The world moved on between look and write: soon again, no error. */
+/** Retry delay after a write conflict. A conflict is not an error: the object changed after it was read. */
 const CONFLICT_MS = 200;
 
 type Looker = (key: string) => Promise<number | null>;
@@ -92,7 +92,7 @@ export class HoldfastOperator extends OperatorProcess {
     };
     const onError = (key: string, error: unknown, retryMs: number): void => {
       const fields = { kind, key, code: errorCode(error), error: errorMessage(error), retryMs };
-      this.log.warn(fields, 'look failed');
+      this.log.warn(fields, 'reconcile failed');
     };
     const concurrency = CONCURRENCY[kind];
     const observer = this.#holdfast.metrics;
@@ -119,7 +119,7 @@ export class HoldfastOperator extends OperatorProcess {
   }
 }
 
-/** Who is looked at when an object of `kind` has changed. */
+/** Returns a listener that enqueues the objects to reconcile when an object of `kind` changes. */
 function routes(world: World, kind: WatchedKind): ChangeListener {
   return (change, object, before) => {
     const key = keyOf(object);
@@ -133,7 +133,7 @@ function routes(world: World, kind: WatchedKind): ChangeListener {
       }
       return;
     }
-    // Our own writes of the status come back here: they are no news.
+    // The operator's own status updates arrive here too, and need no reconcile.
     if (change === 'set' && before !== undefined && sameIntent(object, before)) return;
     world.enqueue(kind as Kind, key);
     for (const [other, otherKey] of neighbours(world, kind, object, before)) {
@@ -154,7 +154,7 @@ function sameIntent(object: KubeObject, before: KubeObject): boolean {
   return of(object) === of(before);
 }
 
-/** Objects whose status or work depends on this one. */
+/** Returns the objects whose status or reconcile depends on this object. */
 function neighbours(
   world: World,
   kind: WatchedKind,

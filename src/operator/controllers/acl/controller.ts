@@ -1,4 +1,4 @@
-/** Keeps the status of ACLs, and tells the clusters that use them when the users change. */
+/** Reconciles ACL resources: updates their status, and enqueues the clusters that use an ACL when it is deleted. */
 import type { AclStatus } from '#api/acl.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';

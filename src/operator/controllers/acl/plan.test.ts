@@ -40,7 +40,7 @@ test.each([
   expect(plan.events).toMatchObject([{ reason }]);
 });
 
-test('users are in force when every cluster has applied them, pending until then', () => {
+test('users are pending until every cluster has applied them', () => {
   const waiting = { aclName: 'my-app-acl', applied: false, userNames: ['a', 'b'], refused: {} };
   const first = planAcl(observed({ a: 'ready', b: 'ready' }, { shop: waiting, other: null }), NOW);
   expect(first.status).toMatchObject({

@@ -1,4 +1,4 @@
-/** The status of an ACL, from its users and from what its clusters have applied. Pure. */
+/** Computes the status of an ACL from the state of its users and the users that its clusters have applied. Pure. */
 import { andMore } from '#api/truncated-list.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { ACL_CONDITIONS } from '#api/conditions/access.ts';
@@ -10,7 +10,7 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { UsersInForce } from '#operator/controllers/context.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 
-/** A user that the ACL names. */
+/** The state of a user that the ACL lists. */
 export type NamedUser = 'missing' | 'ready' | { readonly reason: string };
 
 export interface ObservedAcl {
@@ -18,7 +18,7 @@ export interface ObservedAcl {
   readonly acl: Parsed<Acl>;
   readonly status: AclStatus | undefined;
   readonly users: ReadonlyMap<string, NamedUser>;
-  /** The clusters that name the ACL; null where nothing is known yet of what they have applied. */
+  /** The clusters that use the ACL. A value is null if the cluster's applied users are not known yet. */
   readonly clusters: ReadonlyMap<string, UsersInForce | null>;
 }
 
@@ -29,7 +29,7 @@ export interface AclPlan {
 
 type AclIntent = ConditionIntent<typeof ACL_CONDITIONS>;
 
-/** A User of this name need not exist: without one it is off. */
+/** The ACL may list this user without a User resource. The user is then disabled. */
 const DEFAULT_USER = 'default';
 
 /** @param now RFC 3339 */
@@ -76,24 +76,24 @@ function judge(names: readonly string[], users: ReadonlyMap<string, NamedUser>):
     names.filter((name) => (users.get(name) ?? 'missing') === state);
   const missing = of('missing').filter((name) => name !== DEFAULT_USER);
   if (missing.length > 0) {
-    const message = `there is no User ${andMore(missing)}; the others are in force`;
+    const message = `User ${andMore(missing)} not found; the other users are applied`;
     return { type: 'Ready', status: 'False', reason: 'UserNotFound', message };
   }
   for (const name of names) {
     const user = users.get(name);
     if (typeof user === 'object') {
-      const message = `User ${name} cannot be used: ${user.reason}; what was last applied of it stays`;
+      const message = `User ${name} is not ready: ${user.reason}; its last applied settings remain in effect`;
       return { type: 'Ready', status: 'False', reason: 'UserNotReady', message };
     }
   }
   if (names.includes(DEFAULT_USER) && users.get(DEFAULT_USER) === 'missing') {
-    const message = 'all users are ready; default is off, because there is no User default';
+    const message = 'all users are ready; the default user is off because no User is named default';
     return { type: 'Ready', status: 'True', reason: 'ActiveDefaultOff', message };
   }
   return { type: 'Ready', status: 'True', reason: 'Active', message: 'all users are ready' };
 }
 
-/** The users that every cluster admits, and what is still to come or to go. */
+/** Returns the users that every cluster has applied, and the pending additions and removals. */
 function inForce(
   wanted: readonly string[],
   observed: ObservedAcl,
@@ -103,7 +103,7 @@ function inForce(
     (cluster) => cluster?.applied === true && sameNames(cluster.userNames, existing),
   );
   if (settled) return { userNames: existing.toSorted() };
-  // What was in force stays said until every cluster has the new users.
+  // Keep reporting the previous users until every cluster has applied the new ones.
   const before = observed.status?.userNames ?? [];
   const userNamesToAdd = existing.filter((name) => !before.includes(name)).toSorted();
   const userNamesToRemove = before.filter((name) => !existing.includes(name)).toSorted();

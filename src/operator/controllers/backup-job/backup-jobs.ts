@@ -1,6 +1,6 @@
 /**
- * Sends couriers, looks at them and clears up behind them. Everything is found again by its name, so an operator that
- * was killed at any point goes on.
+ * Creates, observes and deletes the Kubernetes objects of backup jobs. Every object is looked up by name, so the
+ * operator can resume after a crash at any point.
  */
 import { ofContainers } from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { INDEX } from '#operator/controllers/context.ts';
@@ -24,9 +24,9 @@ import {
 } from './job-state.ts';
 import type { CourierFacts, CourierSight, Result } from './job-state.ts';
 
-/** A pod that waits for longer has a reason. */
+/** A pod that is pending for longer than this is checked for a cause. */
 const SETTLED_MS = 10_000;
-/** A long last line is kept in pieces, each of which counts as one. */
+/** Number of log lines to fetch. A long last line is stored in pieces, and each piece counts as one line. */
 const TAIL_LINES = 200;
 
 export const NOBODY: CourierSight = { facts: { state: 'absent' }, errand: '' };
@@ -60,7 +60,7 @@ export class Couriers {
     return { state: 'failed', message: words, endedAt: end.at };
   }
 
-  /** Makes what is not there yet of its objects. Rejects with what the API server refuses. */
+  /** Creates the job's missing objects. Rejects with the API server's error if an object is refused. */
   async send(order: CourierOrder): Promise<void> {
     const { applier, client, secrets, log } = this.#world;
     const ours = ownedBy(order.sender.uid);
@@ -68,7 +68,7 @@ export class Couriers {
       if (object.kind === 'Job') {
         try {
           await client.create(object, 'holdfast-operator');
-          log.info({ courier: order.name, namespace: order.namespace }, 'courier sent');
+          log.info({ courier: order.name, namespace: order.namespace }, 'backup job created');
         } catch (error) {
           if (!isConflict(error)) throw error;
         }
@@ -79,9 +79,9 @@ export class Couriers {
     }
   }
 
-  /** Is anything there of the courier `name`? */
+  /** Returns true if any object of the backup job `name` exists. */
   isThere(namespace: string, name: string): boolean {
-    // Made before the Job and removed after it.
+    // The NetworkPolicy is created before the Job and deleted after it.
     return this.#world.caches.NetworkPolicy.get(`${namespace}/${name}`) !== undefined;
   }
 
@@ -133,20 +133,20 @@ export class Couriers {
 
   async #resultOf(pods: readonly KubeObject[]): Promise<Result | null> {
     for (const pod of pods) {
-      // Kubernetes keeps 4 KiB of last words, which the manifest of a large cluster exceeds.
+      // Kubernetes keeps only 4 KiB of a termination message, and the manifest of a large cluster is longer.
       const report = lastReport(lastWords(pod)) ?? lastReport(await this.#log(pod, TAIL_LINES));
       if (report !== null && report.type !== 'progress' && report.type !== 'failed') return report;
     }
     return null;
   }
 
-  /** The end of what it has written; '' when that cannot be read, since its pod or node may be gone. */
+  /** Returns the tail of the pod's log, or '' if it cannot be read: the pod or its node may be gone. */
   async #log({ metadata }: KubeObject, lines: number): Promise<string> {
     try {
       return await this.#world.client.log(metadata.namespace ?? '', metadata.name, lines);
     } catch (error) {
       const { log } = this.#world;
-      log.debug({ pod: metadata.name, error: String(error) }, 'a log cannot be read');
+      log.debug({ pod: metadata.name, error: String(error) }, 'cannot read pod log');
       return '';
     }
   }

@@ -1,26 +1,26 @@
-/** What has become of a courier, from its Job, its pods and its words. Pure. */
+/** Derives the state of a backup job from its Job, its pods and the JSON reports that it prints. Pure. */
 import type { Report } from '#backup/catalog/task.ts';
 import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 
-/** A report that ends a task well. */
+/** The final report of a successful task. */
 export type Result = Exclude<Report, { readonly type: 'progress' | 'failed' }>;
 
 export type CourierFacts =
   | { readonly state: 'absent' }
   | {
       readonly state: 'busy';
-      /** null: not known (yet). */
+      /** null if not known yet. */
       readonly percentage: number | null;
-      /** Why it does not start, or what its last try ended with; '' when all is well. */
+      /** Why the job does not start, or the error of its last attempt; '' if there is no problem. */
       readonly trouble: string;
     }
   | { readonly state: 'done'; readonly result: Result }
-  /** It has ended well, and its last word is gone with its pod. */
+  /** The job succeeded, but its final report was lost with its pod. */
   | { readonly state: 'speechless' }
   | {
       readonly state: 'failed';
-      /** In its own words where it had any. */
+      /** The job's own error message, if it reported one. */
       readonly message: string;
       /** RFC 3339. */
       readonly endedAt: string;
@@ -28,11 +28,11 @@ export type CourierFacts =
 
 export interface CourierSight {
   readonly facts: CourierFacts;
-  /** By `errandHash`, what it was told; '' when there is none. */
+  /** The `errandHash` of the job's task; '' if there is no job. */
   readonly errand: string;
 }
 
-/** How a Job ended; null while it goes on. */
+/** Returns how a Job ended, or null while it is running. */
 export function endOf(
   job: KubeObject,
 ): { readonly well: boolean; readonly message: string; readonly at: string } | null {
@@ -47,7 +47,7 @@ export function endOf(
   return null;
 }
 
-/** The pods of `job` among those that bear its name, the newest first. */
+/** Returns the pods in `named` that `job` owns, newest first. */
 export function podsOf(job: KubeObject, named: readonly KubeObject[]): readonly KubeObject[] {
   return named
     .filter((pod) => pod.metadata.ownerReferences?.some(({ uid }) => uid === job.metadata.uid))
@@ -58,7 +58,7 @@ function createdAt({ metadata }: KubeObject): string {
   return `${metadata.creationTimestamp ?? ''} ${metadata.name}`;
 }
 
-/** The last whole report in what a courier has written; null when there is none. */
+/** Returns the last complete report in a backup job's output, or null if there is none. */
 export function lastReport(text: string): Report | null {
   for (const line of text.split('\n').toReversed()) {
     if (!line.startsWith('{')) continue;
@@ -66,7 +66,7 @@ export function lastReport(text: string): Report | null {
       const report: unknown = JSON.parse(line);
       if (isRecord(report) && typeof report['type'] === 'string') return report as Report;
     } catch {
-      // The beginning of a long line may be cut off, or its end not be there yet.
+      // The start of a long line may be cut off, or its end may not be written yet.
     }
   }
   return null;
@@ -77,12 +77,12 @@ export function percentageOf(report: Report | null): number | null {
   return Math.min(100, Math.floor((100 * report.doneBytes) / report.totalBytes));
 }
 
-/** What the container of an ended pod left behind. */
+/** Returns the termination message of the pod's container. */
 export function lastWords(pod: KubeObject): string {
   return stringAt(terminated(pod), 'message');
 }
 
-/** How the container of `pod` failed; '' when it did not. */
+/** Describes why the container of `pod` failed; '' if it did not fail. */
 export function failureOf(pod: KubeObject): string {
   const ended = terminated(pod);
   if (ended === undefined) return stringAt(pod, 'status', 'message');
@@ -90,7 +90,7 @@ export function failureOf(pod: KubeObject): string {
   const words = lastWords(pod);
   const report = lastReport(words);
   if (report?.type === 'failed') return report.message;
-  const how = `it ended with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
+  const how = `container terminated with ${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
   const [last = ''] = words.trim().split('\n').slice(-1);
   return last === '' ? how : `${how}: ${last}`;
 }
@@ -100,7 +100,7 @@ function terminated(pod: KubeObject): unknown {
   return fieldAt(container, 'state', 'terminated');
 }
 
-/** Why a pod that waits is not scheduled; '' when it is. */
+/** Returns why a pending pod is not scheduled; '' if it is scheduled. */
 export function unscheduled(pod: KubeObject): string {
   const condition = listAt(pod, 'status', 'conditions').find(
     (candidate) => stringAt(candidate, 'type') === 'PodScheduled',

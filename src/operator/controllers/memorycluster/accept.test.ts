@@ -1,4 +1,4 @@
-/** A refused spec: a new cluster waits for a better one, an existing one stays exactly as it is. */
+/** Tests rejected specs: a new cluster waits for a valid spec, and an existing cluster stays unchanged. */
 import { expect, test } from 'vitest';
 import { plan } from './plan.ts';
 import {
@@ -30,7 +30,7 @@ const REFUSED: readonly [string, object, string][] = [
   ['a window that is too short', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
 ];
 
-test.each(REFUSED)('%s: nothing is built before the spec is accepted', (_, spec, reason) => {
+test.each(REFUSED)('%s: nothing is created until the spec is accepted', (_, spec, reason) => {
   const refused = plan(created({ spec: { ...spec, numShards: 3 } }), NOW);
   expect(refused.actions).toEqual([]);
   expect(refused.status).toMatchObject({ phase: 'create-failed', ready: '0/3' });
@@ -39,7 +39,7 @@ test.each(REFUSED)('%s: nothing is built before the spec is accepted', (_, spec,
   expect(reasonOf(refused.status, 'Ready')).toBe('NotAccepted');
   expect(reasonOf(refused.status, 'Stalled')).toBe('NotAccepted');
   expect(reasonOf(refused.status, 'Reconciling')).toBe('');
-  // what was refused binds nobody
+  // The rejected values do not constrain the next spec.
   const better = created({ spec: { numShards: 2 }, generation: 2, status: refused.status });
   const accepted = plan(better, NOW);
   expect(reasonOf(accepted.status, 'Accepted')).toBe('Accepted');
@@ -48,7 +48,7 @@ test.each(REFUSED)('%s: nothing is built before the spec is accepted', (_, spec,
 });
 
 test.each(REFUSED)(
-  '%s: a cluster that is there keeps its sizes, also without its status',
+  '%s: an existing cluster keeps its sizes, even without its status',
   (_, spec) => {
     const asked = { resources: memory('1Gi'), transactionLog: { resources: memory('256Mi') } };
     const base = serving({ spec: asked });
@@ -63,7 +63,7 @@ test.each(REFUSED)(
   },
 );
 
-test('a cluster whose StatefulSets are all gone is not a new one: its record is there', () => {
+test('a cluster with a bootstrap record is not new, even if all its StatefulSets are gone', () => {
   const base = serving();
   const { cluster, object } = created({ spec: { nodeType: 'db.x9.huge' }, generation: 2 });
   const live = [...base.live].filter(([, { kind }]) => kind !== 'StatefulSet');
@@ -71,7 +71,7 @@ test('a cluster whose StatefulSets are all gone is not a new one: its record is 
   expect(news(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
 });
 
-test('StatefulSets of a predecessor do not make a new cluster an old one', () => {
+test('StatefulSets of an earlier cluster with the same name do not make a new cluster count as existing', () => {
   const base = running();
   const { cluster, object } = created({ spec: { nodeType: 'db.x9.huge' } });
   const successor = { ...object, metadata: { ...object.metadata, uid: 'uid-successor' } };
@@ -79,7 +79,7 @@ test('StatefulSets of a predecessor do not make a new cluster an old one', () =>
   expect(result.actions).toEqual([]);
 });
 
-test('a volume that is larger than its claim asked for is as good as one that is not', () => {
+test('a volume that is larger than its claim requested is accepted', () => {
   const larger = withChangedClaims(running(), (claim) => ({
     ...claim,
     status: { phase: 'Bound', capacity: { storage: '3725Gi' } },
@@ -89,7 +89,7 @@ test('a volume that is larger than its claim asked for is as good as one that is
   expect(news(result)).toContain('create ConfigMap shop-0001-identity');
 });
 
-test('members use more memory only when their volumes have grown for it', () => {
+test('maxmemory is raised only after the volumes have been expanded', () => {
   const resources = memory('4Gi');
   const base = serving({ spec: { resources, storage: { size: '1Gi' } } });
   const { cluster, object } = created({
@@ -120,7 +120,7 @@ test('members use more memory only when their volumes have grown for it', () => 
   expect(news(after)).toContain('apply StatefulSet shop-0001-002');
 });
 
-test('a size below what the claims ask for is refused, in their own words', () => {
+test("a size below the claims' request is rejected, and the message quotes the request", () => {
   const base = serving({ spec: { storage: { size: '10G' } } });
   const { cluster, object } = created({ spec: { storage: { size: '2Gi' } }, generation: 2 });
   const result = plan({ ...base, cluster, object }, NOW);
@@ -131,7 +131,7 @@ test('a size below what the claims ask for is refused, in their own words', () =
   expect(news(result)).toEqual([]);
 });
 
-test('members get less memory when the data fits into it, and then it stays so', () => {
+test('a lower memory limit is accepted if the data fits, and then stays accepted', () => {
   const large = { storage: { size: '10Gi' } };
   const base = serving({ spec: { resources: memory('2Gi'), ...large } });
   const asked = (used: number, more: object = {}) => {
@@ -152,12 +152,12 @@ test('members get less memory when the data fits into it, and then it stays so',
 
   const accepted = plan(asked(400), NOW);
   expect(reasonOf(accepted.status, 'Accepted')).toBe('Accepted');
-  // log members stay as they are; the primary comes last
+  // Log members are unchanged, and the primary restarts last.
   expect(news(accepted)).toEqual([
     'apply StatefulSet shop-0001-002',
     'restart-pod shop-0001-002-0',
   ]);
-  // it has begun
+  // The rollout has started.
   const later = plan({ ...asked(500), previous: accepted.status }, NOW);
   expect(reasonOf(later.status, 'Accepted')).toBe('Accepted');
 
@@ -170,7 +170,7 @@ test('members get less memory when the data fits into it, and then it stays so',
   expect(reasonOf(silent.status, 'Accepted')).toBe('DataTooLarge');
 });
 
-test('volumes that are larger already do not keep a new cluster waiting', () => {
+test('existing volumes that are larger than the spec do not block a new cluster', () => {
   const { certificates, settings, live } = running({ spec: { storage: { size: '2Gi' } } });
   const claims = [...live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
   const observed = { ...created(), certificates, settings, live: new Map(claims) };
@@ -180,7 +180,7 @@ test('volumes that are larger already do not keep a new cluster waiting', () => 
   expect(news(result).filter((line) => line.includes('StatefulSet'))).toHaveLength(3);
 });
 
-test('cluster mode is turned on when the further databases are empty, and not before', () => {
+test('cluster mode is enabled only when databases 1 to 15 are empty', () => {
   const base = serving({ spec: { clusterMode: false } });
   const { cluster, object } = created({ spec: {}, generation: 2 });
   const asked = { ...base, cluster, object };
@@ -197,7 +197,7 @@ test('cluster mode is turned on when the further databases are empty, and not be
   );
   const headless = withMember(asked, changed(asked, 'shop-0001-001', { role: 'replica' }));
   expect(wantsNews(headless)).toEqual(['ChangeNotSupported', '0']);
-  // log members stay as they are
+  // Log members are unchanged.
   expect(wantsNews(asked)).toEqual(['Accepted', '2']);
 });
 

@@ -1,7 +1,7 @@
 /**
- * Is the spec accepted, and towards what does the operator work? A refused field never stops repairs: the
- * last accepted value stays in force and everything else is carried out. Where nothing has been built yet there
- * is no such value: a new cluster waits for a spec that is accepted whole. Pure.
+ * Validates a MemoryCluster spec against the running cluster and computes the desired state. A rejected field never
+ * blocks repairs: it keeps its last accepted value, and all other fields are applied. A new cluster has no previous
+ * values, so it waits until the whole spec is accepted. Pure.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
@@ -42,25 +42,25 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** What the operator works towards. */
+/** The desired state of the cluster. */
 export interface Intent {
-  /** The spec with refused fields as they were. */
+  /** The spec, with each rejected field reset to its previous value. */
   readonly spec: MemoryClusterSpec;
   readonly image: string;
-  /** Weekly. */
+  /** A weekly window. */
   readonly maintenanceWindow: string;
   readonly zoneSpread: ZoneSpread;
   readonly resources: { readonly data: ContainerResources; readonly log: ContainerResources };
-  /** Also those that are to go. */
+  /** Includes the shards that are being removed. */
   readonly shards: readonly PlannedShard[];
   readonly refusals: readonly Refusal[];
-  /** A new cluster: nothing is made of the spec as it is. */
+  /** True for a new cluster whose spec is rejected: nothing is created. */
   readonly waits: boolean;
-  /** A new cluster that takes over the claims of `storage.adoptClusterId`. */
+  /** True for a new cluster that adopts the claims of `storage.adoptClusterId`. */
   readonly adopts: boolean;
 }
 
-/** What is there of the cluster; its status alone proves nothing. */
+/** The existing parts of the cluster. Its status alone does not prove that it exists. */
 interface Built {
   readonly sets: readonly KubeObject[];
   /** The last accepted values; undefined for a new cluster. */
@@ -74,7 +74,7 @@ const DEFAULT_RESOURCES: Pick<MemoryClusterSpec, 'resources' | 'nodeType'> = {
   nodeType: '',
 };
 
-/** @param spec parsed, with every default */
+/** @param spec the parsed spec, with all defaults */
 export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
   const patch: Patch = {};
   const sets = setsOf(observed);
@@ -82,7 +82,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
   const effective = isNew ? undefined : observed.previous?.effective;
   const built = { sets, effective };
   const decision = decideShards(observed, spec, sets);
-  // Volumes that a new cluster takes over are there, and stay as they are: it need not wait for that.
+  // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
   const ofVolumes = judgeStorage(observed, spec, patch);
   const refusals = [
     ...ofVolumes,
@@ -124,7 +124,7 @@ export function accept(observed: Observed, spec: MemoryClusterSpec): Intent {
   };
 }
 
-/** The shards that there are decide what else can be had, also while some of them are on their way out. */
+/** Evaluates the shard count and the cluster mode. Shards that are being removed still count. */
 function judgeShape(
   { shards, refusal }: ShardsDecision,
   spec: MemoryClusterSpec,
@@ -149,7 +149,7 @@ function judgeVersion(
   const order: readonly string[] = ENGINE_VERSIONS;
   if (before === undefined || order.indexOf(spec.engineVersion) >= order.indexOf(before)) return [];
   patch.engineVersion = before as MemoryClusterSpec['engineVersion'];
-  const message = `engineVersion stays ${before}: it can be raised, not lowered to ${spec.engineVersion}`;
+  const message = `engineVersion stays ${before}: it cannot be downgraded to ${spec.engineVersion}`;
   return [{ reason: 'DowngradeRefused', message }];
 }
 
@@ -191,7 +191,7 @@ function judgeStorage(
     (claim) =>
       claim.metadata.labels?.[LABELS.component] === 'data' && own.includes(clusterIdOf(claim)),
   );
-  // What a claim asks for: its volume may be larger, and nobody wished for that.
+  // Compare with the size that each claim requests. Its volume may be larger than anyone asked for.
   const [largest = ''] = claims
     .map((claim) => stringAt(claim, 'spec', 'resources', 'requests', 'storage'))
     .toSorted((one, other) => bytesOf(other) - bytesOf(one));
@@ -213,8 +213,8 @@ function judgeStorage(
 }
 
 /**
- * Without its key a new cluster gets no members, and one that runs unencrypted goes on so; one that is encrypted
- * stays so, but a member that restarts has to wait for the Secret.
+ * Handles a missing or invalid encryption key. A new cluster gets no members, and an unencrypted cluster stays
+ * unencrypted. An encrypted cluster stays encrypted, but a member that restarts must wait for the Secret.
  */
 function judgeEncryption(
   observed: Observed,
@@ -230,7 +230,7 @@ function judgeEncryption(
   return [{ reason: encryption.problem, message: `storage.encryption: ${encryption.message}` }];
 }
 
-/** Nothing is built for a cluster whose backup is not there. */
+/** Blocks a new cluster while the backup to restore is not available. */
 function judgeOrigin({ restore }: Observed, isNew: boolean): readonly Refusal[] {
   if (!isNew || restore === null || restore.origin !== null) return [];
   return [{ reason: 'SnapshotNotReady', message: `snapshotName: ${restore.problem}` }];
@@ -274,8 +274,8 @@ function judgeResources(
 }
 
 /**
- * Why members that have so much memory cannot have less; '' when they can. Once that was accepted it goes on. Where
- * keys are evicted whatever they are, memory is always full, and fewer of them is what was asked for.
+ * Returns why the memory limit cannot be lowered, or '' if it can. A lower limit that was accepted once stays accepted.
+ * With an `allkeys-*` policy, memory is always full and a lower limit is a request to evict keys.
  */
 function whyNotLess(
   observed: Observed,
@@ -291,7 +291,8 @@ function whyNotLess(
   const silent = [...observed.records.keys()].filter(
     (shard) => !statuses.some((status) => status.shard === shard && status.kind === 'data'),
   );
-  if (silent.length > 0) return `${stays}: how much shard ${andMore(silent)} has is not known now`;
+  if (silent.length > 0)
+    return `${stays}: the data size of shard ${andMore(silent)} is currently unknown`;
   const [is, was] = [limits.memory, before].map(
     (limit) => planMemory(bytesOf(limit), smallestStorageBytes(spec)).maxmemoryBytes,
   );
@@ -300,15 +301,15 @@ function whyNotLess(
   return why === '' ? '' : `${stays}: ${why}`;
 }
 
-/** A certificate that cannot be made would stop everything; the other names get theirs. */
+/** An invalid name would block the whole certificate, so it is omitted and the other names are still issued. */
 function judgeNames({ tls }: MemoryClusterSpec): readonly Refusal[] {
   const { broken } = splitNames(tls.extraNames);
   if (broken.length === 0) return [];
-  const message = `tls.extraNames: ${andMore(broken)} is no address and is left out`;
+  const message = `tls.extraNames: ${andMore(broken)} is not a valid address and is ignored`;
   return [{ reason: 'NameInvalid', message }];
 }
 
-/** A daily window such as 03:00-04:00, and a weekly one with days, last at least an hour. */
+/** Checks that the daily window (such as 03:00-04:00) and the weekly window each last at least an hour. */
 function judgeWindow(spec: MemoryClusterSpec): readonly Refusal[] {
   const refusals: Refusal[] = [];
   const judge = (field: string, window: string, periodMinutes: number): void => {
@@ -323,7 +324,7 @@ function judgeWindow(spec: MemoryClusterSpec): readonly Refusal[] {
   return refusals;
 }
 
-/** A refused window stays as it was; who names none has one of his own. */
+/** A rejected window keeps its previous value. A cluster that sets no window gets one derived from its UID. */
 function decideWindow(
   { object }: Observed,
   { effective }: Built,
@@ -335,8 +336,9 @@ function decideWindow(
 }
 
 /**
- * undefined where no member was made yet. Members are made before the status is first written, and may outlive it: to
- * decide anew would restart them all, and bind some to zones where their volumes are not.
+ * Returns the `zoneSpread` of the existing members, or undefined if there are none. Members are created before the
+ * status is first written and may outlive it. Deciding again would restart them all, and could bind some to a zone that
+ * does not have their volume.
  */
 function builtZoneSpread(
   { effective, sets }: Built,
@@ -346,7 +348,7 @@ function builtZoneSpread(
   return sets.map(liveZoneSpread).find((spread) => spread !== undefined) ?? asked ?? 'Disabled';
 }
 
-/** What the StatefulSet of a member was made with; undefined for one that has no zone, where that does not show. */
+/** Returns the `zoneSpread` that a member's StatefulSet was created with; undefined if the member has no zone. */
 function liveZoneSpread(set: KubeObject): ZoneSpread | undefined {
   const node = fieldAt(set, 'spec', 'template', 'spec', 'affinity', 'nodeAffinity');
   if (node === undefined) return undefined;
@@ -354,12 +356,12 @@ function liveZoneSpread(set: KubeObject): ZoneSpread | undefined {
   return isPinned ? 'Required' : 'Preferred';
 }
 
-/** What the members run, when the status that pinned it was lost. */
+/** Returns the image that the members run. Used if the status that pinned the image was lost. */
 function liveImage(sets: readonly KubeObject[]): string {
   return sets.map((set) => stringAt(containerOf(set), 'image')).find((image) => image !== '') ?? '';
 }
 
-/** What the first member of a kind was given. */
+/** Returns the resources of the first member of a kind. */
 function liveResources(
   sets: readonly KubeObject[],
   component: Member['kind'],

@@ -1,4 +1,4 @@
-/** What the API server refuses for good holds up what depends on it, and nothing else. */
+/** Tests that an object that the API server rejects blocks only the actions that depend on it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { KubeClient } from '#kube/client.ts';
@@ -40,7 +40,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** Answers writes to paths that `path` matches with an error. */
+/** Fails writes to the paths that match `path`. */
 function refuse(path: RegExp, status: number, message: string): void {
   server.fault = (request, response) => {
     if (request.method === 'GET' || !path.test(request.path)) return null;
@@ -50,14 +50,14 @@ function refuse(path: RegExp, status: number, message: string): void {
   };
 }
 
-/** What was written, by the last parts of its path. */
+/** Returns the last two path segments of each write request. */
 function written(): string[] {
   return server.requests
     .filter(({ method }) => method !== 'GET')
     .map(({ path }) => path.split('/').slice(-2).join('/'));
 }
 
-/** One look: the plan for what is observed, carried out. */
+/** Runs one reconcile: plans from the observed state and executes the actions. */
 async function look(observed: Observed): Promise<Outcome> {
   server.requests.length = 0;
   const { context, actions } = plan({ ...observed, obstacles: obstacles.list() }, NOW);
@@ -72,7 +72,7 @@ async function look(observed: Observed): Promise<Outcome> {
   return act({ world, certificates, members, couriers, obstacles }, context, observed, actions);
 }
 
-/** The cluster with objects in the API server, and the other data member as its primary. */
+/** Returns a cluster whose objects are in the API server and whose second data member is now the primary. */
 function afterFailover(spec: object): Observed {
   const base = serving();
   for (const object of base.live.values()) store(object);
@@ -99,7 +99,7 @@ const BAD_PEER = 'NetworkPolicy.networking.k8s.io "shop" is invalid: spec.ingres
 test.each([
   ['a claim that cannot grow', /persistentvolumeclaims/, 403, CANNOT_GROW],
   ['a peer that is invalid', /networkpolicies/, 422, BAD_PEER],
-])('%s does not keep roles from moving, and is said', async (_, path, status, message) => {
+])('%s does not block role labels, and is reported', async (_, path, status, message) => {
   const observed = afterFailover({
     storage: { size: '2Gi' },
     access: { from: [{ podSelector: {} }] },
@@ -116,7 +116,7 @@ test.each([
   expect(told.find(({ type }) => type === 'Stalled')).toMatchObject({ reason: 'Refused', message });
 });
 
-test('what was refused is not asked for at every look, but at once in another form', async () => {
+test('a rejected object is retried after a delay, or immediately if it has changed', async () => {
   const observed = afterFailover({ storage: { size: '2Gi' } });
   const claims = () => written().filter((path) => path.startsWith('persistentvolumeclaims'));
   refuse(/persistentvolumeclaims/, 403, CANNOT_GROW);
@@ -135,7 +135,7 @@ test('what was refused is not asked for at every look, but at once in another fo
   expect(obstacles.list()).toEqual([]);
 });
 
-test('no pod is made before the policy that guards it', async () => {
+test('no pod is created before its NetworkPolicy', async () => {
   const { certificates, settings } = running();
   const observed = { ...created(), certificates, settings };
   refuse(/networkpolicies/, 422, BAD_PEER);
@@ -148,7 +148,7 @@ test('no pod is made before the policy that guards it', async () => {
   expect(written().filter((path) => path.startsWith('statefulsets'))).toHaveLength(3);
 });
 
-test('a member whose claim is refused waits alone', async () => {
+test('a rejected claim blocks only its own member', async () => {
   const { certificates, settings } = running();
   refuse(/shop-0001-002-1$/, 403, 'exceeded quota: volumes');
   await look({ ...created(), certificates, settings });
@@ -173,7 +173,7 @@ test('a member is not restarted when its new template is refused', async () => {
   expect(written()).toContain('shop-0001-002-0/eviction');
 });
 
-test('an eviction that two budgets forbid is said when it comes again, in a sentence', async () => {
+test("an eviction that two budgets forbid is reported on the second failure, with the pod's name", async () => {
   const observed = serving();
   for (const object of observed.live.values()) store(object);
   const { cluster, object } = created({ spec: { resources: { limits: { memory: '1Gi' } } } });
@@ -189,7 +189,7 @@ test('an eviction that two budgets forbid is said when it comes again, in a sent
   );
 });
 
-test('a server that is overloaded stops the phases after', async () => {
+test('an overloaded API server stops the later phases', async () => {
   const observed = afterFailover({ storage: { size: '2Gi' } });
   refuse(/persistentvolumeclaims/, 503, 'try later');
   expect((await look(observed)).failures).not.toEqual([]);
@@ -197,7 +197,7 @@ test('a server that is overloaded stops the phases after', async () => {
   expect(obstacles.list()).toEqual([]);
 });
 
-test('the objects of a large cluster are written some at a time', async () => {
+test('the objects of a large cluster are written with limited concurrency', async () => {
   const spec = { numShards: 40, numReplicasPerShard: 0 };
   let open = 0;
   let most = 0;
@@ -212,7 +212,7 @@ test('the objects of a large cluster are written some at a time', async () => {
   expect(most).toBeLessThanOrEqual(50);
 });
 
-test('of a member that has left the StatefulSet goes last; one that a record names stays', async () => {
+test("a removed member's StatefulSet is deleted last, and a member named in a bootstrap record is kept", async () => {
   const base = running();
   for (const object of base.live.values()) store(object);
   const spec = { numReplicasPerShard: 0, storage: { reclaimPolicy: 'Delete' } };
@@ -238,7 +238,7 @@ test('of a member that has left the StatefulSet goes last; one that a record nam
   expect(last?.body).toMatchObject({ propagationPolicy: 'Foreground' });
 });
 
-test('a snapshot that is to be read back is told so; one that is gone is no trouble', async () => {
+test('verification sets spec.verify on the Snapshot, and a deleted Snapshot is not an error', async () => {
   const spec = { backups: { volumeClaim: { name: 'b' } }, snapshotRetentionLimit: 7 };
   const snapshots = [
     {

@@ -1,7 +1,7 @@
 /**
- * Carries out a plan: phase after phase, the actions of a phase side by side. An object that is refused holds up
- * what depends on it, and nothing else. Any other failure (no connection, say) stops the phases after it: the
- * next look plans anew.
+ * Executes the actions of a MemoryCluster plan, phase by phase. Actions within a phase run concurrently. An object that
+ * the API server rejects blocks only the actions that depend on it. Any other failure, such as a lost connection, skips
+ * the later phases, and the next reconcile plans again.
  */
 import type { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { World } from '#operator/controllers/context.ts';
@@ -43,14 +43,14 @@ export interface ActTools {
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
   readonly couriers: Couriers;
-  /** Of this cluster, from look to look. */
+  /** This cluster's apply errors, kept between reconciles. */
   readonly obstacles: Obstacles;
 }
 
-/** So many actions at a time: each has a connection and its object in memory. */
+/** Maximum number of concurrent actions. Each holds a connection and keeps its object in memory. */
 const SIDE_BY_SIDE = 50;
 
-/** What they change may be deleted by somebody else at any time. */
+/** Actions whose target object may be deleted by another party at any time. */
 const OF_PASSING_OBJECTS: ReadonlySet<Action['type']> = new Set([
   'label-pod',
   'restart-pod',
@@ -71,17 +71,17 @@ type MemberActionType =
   | 'hand-over'
   | 'recover';
 
-/** What a command came to. */
+/** The result of a command that was requested by annotation. */
 export interface CommandResult extends CommandRun {
   readonly result: string;
   readonly refusedWriteMs: number | null;
 }
 
 export interface Outcome {
-  /** Something was done that the next step waits for: look again at once. */
+  /** True if an action unblocked the next step, so the controller should reconcile again immediately. */
   readonly progressed: boolean;
   readonly commands: readonly CommandResult[];
-  /** What failed otherwise; thrown by the controller when the status has been written. */
+  /** Unexpected errors. The controller throws the first one after it has written the status. */
   readonly failures: readonly Error[];
 }
 
@@ -112,7 +112,7 @@ class Run implements Outcome {
   readonly #context: ClusterContext;
   readonly #observed: Observed;
   readonly #key: string;
-  /** Objects that are not as planned, by `Kind/name`: are they there at all? */
+  /** Objects that were not written as planned, by `Kind/name`. The value is true if the object exists. */
   readonly #undone = new Map<string, boolean>();
 
   constructor(tools: ActTools, context: ClusterContext, observed: Observed) {
@@ -159,13 +159,13 @@ class Run implements Outcome {
     const hasMoved = isConflict(error) || error instanceof LeftoverError;
     const isGone = isNotFound(error) && OF_PASSING_OBJECTS.has(action.type);
     if (hasMoved || isGone || error instanceof NodeClientError) {
-      // The world moved on since the plan, or a member refused or did not answer: the next look has it.
-      log.debug({ ...fields, error: message }, 'action not done');
+      // The state changed after planning, or a member refused or did not respond. The next reconcile handles it.
+      log.debug({ ...fields, error: message }, 'action not completed');
     } else if (error instanceof NameTakenError) {
       this.#tools.obstacles.meet({ reason: 'NameTaken', object, message }, form, false);
     } else if (isRefusal(error)) {
-      log.warn({ ...fields, error: message }, 'object refused');
-      // A server in trouble, or a webhook, may say 500 once; an eviction that cannot be says it always.
+      log.warn({ ...fields, error: message }, 'API server rejected object');
+      // An overloaded server or a webhook may return 500 once. An impossible eviction returns 500 every time.
       const mayPass = error.status === 500;
       this.#tools.obstacles.meet({ reason: 'Refused', object, message }, form, mayPass);
     } else {
@@ -253,7 +253,7 @@ class Run implements Outcome {
         return;
       case 'join':
         await client.join(action.record);
-        this.#progress(action.member, 'joins with an empty disk');
+        this.#progress(action.member, 'joining with an empty disk');
         return;
       case 'change-membership': {
         const { change, memberId, configIndex, term } = action;
@@ -264,7 +264,7 @@ class Run implements Outcome {
       case 'set-aside': {
         const { memberId, reason, configIndex, term } = action;
         await client.setAside({ memberId, reason, configIndex, term });
-        this.#progress(action.member, `gives up ${memberId}: ${reason}`);
+        this.#progress(action.member, `archiving the data of ${memberId}: ${reason}`);
         return;
       }
       case 'put-peers':
@@ -306,7 +306,7 @@ class Run implements Outcome {
         });
         world.log.info(
           { cluster: this.#key, member: action.member, refusedWriteMs },
-          'handed over',
+          'switchover completed',
         );
         if (command !== null) this.commands.push({ ...command, result: 'Done', refusedWriteMs });
         this.progressed = true;
@@ -319,7 +319,10 @@ class Run implements Outcome {
     this.progressed = true;
   }
 
-  /** Whoever the certificate for clients names; the same as in observe.ts, or it would be made anew at each look. */
+  /**
+   * Returns the members that the serving certificate names. The list must match observe.ts, or every reconcile would
+   * reissue the certificate.
+   */
   #everyone(): readonly Member[] {
     const { cluster } = this.#observed;
     return cluster.ok ? rosterOf(this.#observed, cluster.value.spec) : [];
@@ -341,7 +344,7 @@ class Run implements Outcome {
     if (written.outcome !== 'unchanged') secrets.wrote(written.object);
   }
 
-  /** Claims may outlive their cluster, so it is the cluster's id that makes them ours. */
+  /** Claims may outlive their cluster, so their ownership is decided by the cluster ID. */
   #ours(kind: string): OwnershipTest {
     if (kind !== 'PersistentVolumeClaim') return ownedBy(this.#context.uid);
     const id = this.#observed.certificates.peerCa?.clusterId;
@@ -371,7 +374,7 @@ class Run implements Outcome {
     const { client, log, secrets } = this.#tools.world;
     const { namespace, name, uid } = this.#context;
     const { member, unless } = action;
-    // The cache may be older than the record that names the member.
+    // The cache may not have the bootstrap record that names the member yet.
     if (unless !== '' && (await isThere(client.get('ConfigMap', namespace, unless)))) return;
     const gone = async (
       kind: KindName,
@@ -386,7 +389,8 @@ class Run implements Outcome {
     const secret = await secrets.readOwned(namespace, secretName, uid);
     if (secret !== null) await gone('Secret', secretName, secret.metadata.uid ?? '');
     secrets.forget(namespace, secretName);
-    // It is there until its pod has ended: until then the disruption budget counts it.
+    // With foreground deletion the StatefulSet exists until its pod has stopped, so the disruption budget still counts
+    // the member.
     await gone('StatefulSet', member, action.uid, 'Foreground');
     log.info({ cluster: this.#key, member }, 'removing');
   }
@@ -401,7 +405,10 @@ class Run implements Outcome {
     const { bytes, errorPercentage } = survey;
     await this.#apply(divisionConfigMap(this.#context, divide(shards, bytes)));
     const isBySize = bytes !== null;
-    this.#tools.world.log.info({ cluster: this.#key, isBySize, errorPercentage }, 'slots divided');
+    this.#tools.world.log.info(
+      { cluster: this.#key, isBySize, errorPercentage },
+      'slot assignment computed',
+    );
   }
 
   async #restart(action: Extract<Action, { type: 'restart-pod' }>): Promise<void> {
@@ -410,7 +417,7 @@ class Run implements Outcome {
     if (action.force) {
       await client.delete('Pod', namespace, action.pod, action.uid);
     } else if (!(await applier.evict(namespace, action.pod, action.uid))) {
-      log.info({ cluster: this.#key, pod: action.pod }, 'a disruption budget delays the restart');
+      log.info({ cluster: this.#key, pod: action.pod }, 'restart delayed by a disruption budget');
       return;
     }
     log.info({ cluster: this.#key, pod: action.pod, force: action.force }, 'restarting');
@@ -431,7 +438,7 @@ function memberNamed(name: string | null) {
   return name === null ? null : (parseMemberName(name) ?? null);
 }
 
-/** The member's words, if it refuses for good; throws what is anything else. */
+/** Returns the command result for a member's permanent refusal. Rethrows any other error. */
 function refusalOf(error: unknown): string {
   if (!isRefusedForGood(error)) throw error;
   const { message } = error.details;

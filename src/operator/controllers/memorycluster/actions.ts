@@ -1,4 +1,7 @@
-/** What plan() may ask for. Every action may be repeated; a crash between any two is harmless. */
+/**
+ * Defines the actions that plan() can return for a MemoryCluster. Every action is idempotent, and a crash between any
+ * two actions is safe.
+ */
 import type {
   BootstrapRecord,
   MembershipRequest,
@@ -13,21 +16,21 @@ import type { Manifest } from '#operator/resources/manifest.ts';
 import type { Owner } from '#operator/topology/balance.ts';
 
 export type Action =
-  /** Make a CA and keep it in its Secret; an existing one is never replaced. */
+  /** Create a CA and store it in its Secret. An existing CA is never replaced. */
   | { readonly type: 'make-ca'; readonly ca: 'peer' | 'client'; readonly clusterId: string }
-  /** Let the clients' CA live as long as one of these claims, so that who adopts them has it again. */
+  /** Make these claims owners of the client CA, so that a cluster that adopts them gets the same CA. */
   | { readonly type: 'keep-ca'; readonly claims: readonly ClaimReference[] }
-  /** Issue the certificate of a member, or the one that clients see. */
+  /** Issue a member's peer certificate or, if `member` is null, the serving certificate for clients. */
   | { readonly type: 'issue'; readonly member: string | null; readonly why: string }
   | { readonly type: 'apply'; readonly manifest: Manifest }
-  /** Create, never apply over: the first to create it decides. */
+  /** Create the object and never overwrite it: the first writer wins. */
   | { readonly type: 'create'; readonly manifest: Manifest }
-  /** Keep the settings in their Secret before anyone is given them. */
+  /** Store the settings in their Secret before they are sent to any member. */
   | { readonly type: 'store-settings'; readonly settings: Settings }
   | { readonly type: 'bootstrap'; readonly member: string; readonly record: BootstrapRecord }
-  /** An empty disk that the record does not name. */
+  /** Give the bootstrap record to a member with an empty disk that the record does not name. */
   | { readonly type: 'join'; readonly member: string; readonly record: BootstrapRecord }
-  /** Asked of the leader, `member`. */
+  /** Sent to the leader, `member`. */
   | ({ readonly type: 'change-membership'; readonly member: string } & MembershipRequest)
   | ({ readonly type: 'set-aside'; readonly member: string } & SetAsideRequest)
   | {
@@ -48,31 +51,31 @@ export type Action =
       readonly member: string;
       readonly configIndex: number;
       readonly term: number;
-      /** memberId; '' leaves the choice to the primary. */
+      /** The target's memberId; '' lets the primary choose. */
       readonly target: string;
-      /** The command that asked for it, to be recorded. */
+      /** The command that requested the switchover, to be recorded in the status. */
       readonly command: CommandRun | null;
     }
-  /** A shard without a majority goes on with this member, as a person has ordered. */
+  /** Force a shard that lost its majority to continue with this member, as an administrator requested. */
   | {
       readonly type: 'recover';
       readonly member: string;
       readonly request: Omit<RecoverRequest, 'orderedMs'>;
       readonly command: CommandRun;
     }
-  /** Asked of a shard's primary: what it is to give away. */
+  /** Send a shard's primary the slots that it must migrate, and their targets. */
   | ({ readonly type: 'put-moves'; readonly member: string } & MovesRequest)
-  /** Decide which shard is to have which slots, by what these primaries say of them, and keep it. */
+  /** Compute the slot assignment from the slot sizes that these primaries report, and store it. */
   | {
       readonly type: 'divide-slots';
       readonly members: readonly string[];
       readonly shards: readonly Owner[];
     }
-  /** The shard is empty and takes no slots any more; its record says so from then on. */
+  /** Make an empty shard refuse further slots, then mark its bootstrap record as retired. */
   | {
       readonly type: 'retire-shard';
       readonly member: string;
-      /** Its ConfigMap. */
+      /** The name of the record's ConfigMap. */
       readonly record: string;
       readonly uid: string;
     }
@@ -82,7 +85,7 @@ export type Action =
       readonly name: string;
       readonly uid: string;
     }
-  /** What stays of a member or shard that was taken away. */
+  /** Label a claim or bootstrap record that is kept after its member or shard is removed. */
   | {
       readonly type: 'mark-retired';
       readonly kind: 'PersistentVolumeClaim' | 'ConfigMap';
@@ -90,26 +93,29 @@ export type Action =
       readonly uid: string;
       readonly state: 'soon' | 'true' | 'outgrown' | 'rebuilt';
     }
-  /** Takes away what a member that has left had. */
+  /** Delete the objects of a member that has left its shard. */
   | {
       readonly type: 'remove-member';
       readonly member: string;
-      /** uid of its StatefulSet: the last to go, so that nothing is forgotten. */
+      /** The UID of its StatefulSet, which is deleted last so that an unfinished cleanup can be detected. */
       readonly uid: string;
-      /** Further objects. */
+      /** The other objects to delete. */
       readonly objects: readonly ObjectReference[];
-      /** What has to be marked before, as `Kind/name`. */
+      /** Objects that must be labeled as retired first, as `Kind/name`. */
       readonly marks: readonly string[];
-      /** Its shard has no record: unless there is one by now. */
+      /**
+       * If the shard has no bootstrap record, that ConfigMap's name, else ''. The removal is skipped if the ConfigMap
+       * exists by now.
+       */
       readonly unless: string;
     }
-  /** Have the first members given what their shards begin with. */
+  /** Start the backup job that uploads the initial snapshots to the first members. */
   | { readonly type: 'send-courier'; readonly order: Pick<CourierOrder, 'task' | 'backups'> }
   | { readonly type: 'dismiss-courier' }
   | { readonly type: 'delete-snapshot'; readonly name: string; readonly uid: string }
-  /** Have the backup read back. */
+  /** Request verification of the backup. */
   | { readonly type: 'verify-snapshot'; readonly name: string; readonly uid: string }
-  /** Through the Eviction API; `force` deletes, for a pod that is of no use as it is. */
+  /** Evict the pod. With `force`, delete it instead; this is for a pod that is already unhealthy. */
   | {
       readonly type: 'restart-pod';
       readonly pod: string;
@@ -134,7 +140,9 @@ export interface CommandRun {
   readonly token: string;
 }
 
-/** Actions in phases: within one they run side by side, and a phase begins when the one before has ended. */
+/**
+ * The phase of each action. Actions in one phase run concurrently, and a phase starts when the previous one has ended.
+ */
 const PHASES: Readonly<Record<Action['type'], number>> = {
   'make-ca': 0,
   'keep-ca': 1,
@@ -142,7 +150,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'store-settings': 1,
   apply: 2,
   create: 2,
-  // 3: StatefulSets, when everything that their pods mount is there
+  // Phase 3 applies StatefulSets, after everything that their pods mount exists.
   'put-peers': 4,
   bootstrap: 4,
   join: 4,
@@ -152,7 +160,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'delete-snapshot': 4,
   'verify-snapshot': 4,
   'put-settings': 5,
-  // after the disruption budget
+  // Membership changes must follow the disruption budget update.
   'change-membership': 5,
   'set-aside': 5,
   'hand-over': 6,

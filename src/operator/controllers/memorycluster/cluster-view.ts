@@ -1,6 +1,6 @@
 /**
- * A cluster as plan() sees it after the first judgements: what it shall be, which members it has, what each
- * shard is. Computed once, read by everything that decides or reports. Pure.
+ * Derives the view of a cluster that plan() works from: the desired state, the members and the state of each shard. The
+ * view is computed once per plan and read by all planning and status code. Pure.
  */
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { logStorageSize, planMemory, smallestStorageBytes } from '#operator/resources/memory.ts';
@@ -31,24 +31,24 @@ export interface ClusterView {
   readonly observed: Observed;
   readonly intent: Intent;
   readonly context: ClusterContext;
-  /** '' until the peer CA is there and carries it. */
+  /** '' until the peer CA exists and is annotated with this ID. */
   readonly clusterId: string;
-  /** What the peer CA shall carry; '' for one that is made with it. */
+  /** The ID that the peer CA should have; '' if a new ID is to be generated with the CA. */
   readonly wantedClusterId: string;
-  /** All but those that have left. */
+  /** All members except those that have left. */
   readonly members: readonly Member[];
-  /** Members that have left, with objects that are still there. */
+  /** Members that have left but still have Kubernetes objects. */
   readonly departed: readonly Member[];
   readonly shards: readonly ShardView[];
-  /** Shards that hold slots, or will when they are formed: not those that are being added or taken away. */
+  /** Shards that own slots, or will once they are formed. Excludes empty shards that are being added or removed. */
   readonly settled: readonly ShardView[];
-  /** Slots that belonged to a shard whose disks are lost, and to none now. */
+  /** Slots that no shard owns because their shard lost its disks. */
   readonly unowned: readonly SlotRange[];
   readonly resharding: Resharding;
   readonly zones: ReadonlyMap<string, string>;
   readonly claimGenerations: ReadonlyMap<string, number>;
   readonly memory: MemoryPlan;
-  /** null: the cluster begins empty, or has begun. */
+  /** null if the cluster starts empty or is already restored. */
   readonly restoration: Restoration | null;
   readonly logStorageSize: string;
 }
@@ -82,7 +82,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const claims = roster.filter(({ leaving = false }) => !leaving).map(claimOfMember);
   const memory = memoryFor(observed, dataLimit, smallestStorageBytes(spec), claims);
   const { maxmemoryBytes } = memory;
-  // Who is added to others begins empty, whatever the cluster began with.
+  // A shard that is added to an existing cluster starts empty, even if the cluster was restored from a backup.
   const isNew = planned.some(({ slots }) => slots !== null);
   const restoration = isNew
     ? planRestoration(observed, context, { clusterId, maxmemoryBytes, now })
@@ -113,7 +113,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   };
 }
 
-/** @param pause why no slots may move now, in words; '' when they may */
+/** @param pause a message that explains why slot migration is paused; '' if it is not */
 export function reshardingOf(
   { observed, context, shards }: Pick<ClusterView, 'observed' | 'context' | 'shards'>,
   pause: string,
@@ -122,7 +122,10 @@ export function reshardingOf(
   return planResharding(shards, revision, pause, keptDivision(observed, context));
 }
 
-/** Members get no more memory than before until all volumes have grown for it, which may take long, or never be. */
+/**
+ * Plans member memory. `maxmemory` is not raised until all volumes are large enough, which may take long or never
+ * happen.
+ */
 function memoryFor(
   { previous }: Observed,
   limitBytes: number,
@@ -134,13 +137,13 @@ function memoryFor(
   return planMemory(limitBytes, Math.min(storageBytes, ...claims.flatMap(capacityOf)));
 }
 
-/** What a volume really has; none: there is no volume yet. */
+/** Returns the actual capacity of a claim's volume, or an empty list if there is no volume yet. */
 export function capacityOf(claim: KubeObject | undefined): readonly number[] {
   const bytes = parseQuantity(stringAt(claim, 'status', 'capacity', 'storage')) ?? 0;
   return bytes === 0 ? [] : [bytes];
 }
 
-/** It was added to others, or is about to go, and has nothing that anybody could miss. */
+/** Returns true if the shard is being added or removed and owns no slots, so no client depends on it. */
 function hasNoSlots(
   { name, record, leaving, primary }: ShardView,
   { shards }: Intent,
@@ -156,8 +159,9 @@ function hasNoSlots(
 }
 
 /**
- * Each shard is copied as it was at a moment of its own: what moved between two of them could be in neither. A courier
- * that does not get on is not waited for: it may take long, and finds out itself what does not fit.
+ * Returns why a backup pauses slot migration, or ''. Each shard is captured at a different moment, so a key that
+ * migrates in between could be in neither part. A backup job that is retrying does not pause migration: it may take
+ * long, and it detects inconsistent parts itself.
  */
 function pauseOf({ snapshots }: Observed): string {
   const making = snapshots.find(
@@ -165,7 +169,7 @@ function pauseOf({ snapshots }: Observed): string {
       phase === 'creating' && reason === 'Creating' && copyOf === '' && !isCut,
   );
   if (making === undefined) return '';
-  return `slots wait until the Snapshot ${making.name} has a copy of each shard`;
+  return `slot migration is paused until Snapshot ${making.name} has captured every shard`;
 }
 
 function unownedOf({ previous }: Observed, shards: readonly ShardView[]): readonly SlotRange[] {
@@ -173,7 +177,7 @@ function unownedOf({ previous }: Observed, shards: readonly ShardView[]): readon
   return unownedSlots(shards, previous?.shards ?? []) ?? [];
 }
 
-/** A CA that was lost is made anew for the cluster that is there. */
+/** Returns the cluster ID for the peer CA. A lost CA is recreated with the ID of the existing cluster. */
 function wantedId({ certificates, records, previous }: Observed, intent: Intent): string {
   const { adoptClusterId } = intent.spec.storage;
   if (intent.adopts) return adoptClusterId;
@@ -183,9 +187,9 @@ function wantedId({ certificates, records, previous }: Observed, intent: Intent)
 }
 
 /**
- * The generation of each member's newest claim; 1 where it has none, and the next one where that was left behind by a
- * member that was taken away: who comes back begins with an empty disk. One of another cluster counts only where there
- * is none of `clusterId`.
+ * Returns the generation of each member's newest claim, or 1 if it has none. If that claim is retired, returns the next
+ * generation, so that a member that is added again starts with an empty disk. A claim of another cluster counts only if
+ * the member has no claim of `clusterId`.
  */
 function newestClaims(
   observed: Observed,
@@ -216,12 +220,12 @@ export function claimOf(
   return observed.live.get(`PersistentVolumeClaim/${claimName(member.name, generation)}`);
 }
 
-/** Ready, in touch, and nothing wrong with it. */
+/** Returns true if the pod is ready and not terminating, and the member reports that it is ready. */
 export function isHealthy(facts: MemberFacts | undefined): boolean {
   return facts?.pod?.ready === true && !facts.pod.deleting && facts.status?.ready === true;
 }
 
-/** It answers, and has no room for more of the log. */
+/** Returns true if the member responds and reports that its disk has no space for the log. */
 export function hasFullDisk(facts: MemberFacts | undefined): boolean {
   return facts?.status?.disk.healthy === false;
 }

@@ -1,4 +1,4 @@
-/** Commands by annotation are run once for each token. */
+/** Tests that a command annotation runs once for each token. */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { withCommands } from './commands.ts';
@@ -6,7 +6,7 @@ import type { Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { NOW, serving } from './testing/observations.ts';
 
-test('a command is run once, also when its note in the status has not been read yet', () => {
+test('a command runs once, even if the cached status does not record it yet', () => {
   const observed = serving({ annotations: { 'holdfast.dev/failover': '0001@1' } });
   const handOvers = (of: Observed) =>
     plan(of, NOW).actions.filter((one) => one.type === 'hand-over');

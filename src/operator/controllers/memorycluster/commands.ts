@@ -1,6 +1,6 @@
 /**
- * Commands given as annotations on the MemoryCluster, `holdfast.dev/<command>: "<argument>@<token>"`. Each token
- * is run once; what came of it is in status.commands. Pure.
+ * Handles commands that are given as annotations on the MemoryCluster: `holdfast.dev/<command>: "<argument>@<token>"`.
+ * Each token runs once, and its result is recorded in `status.commands`. Pure.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
@@ -10,9 +10,9 @@ import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 const PREFIX = 'holdfast.dev/';
-/** See recovery.ts. */
+/** See membership/recovery.ts. */
 export const RECOVER = 'unsafe-recover';
-/** Those that are carried out so far. */
+/** The commands that are implemented. */
 export const WORKING = [
   'failover',
   'restart',
@@ -20,7 +20,7 @@ export const WORKING = [
   'apply-now',
   RECOVER,
 ] as const satisfies readonly (typeof COMMANDS)[number][];
-/** As many as status.commands holds. */
+/** Maximum number of entries in `status.commands`. */
 const KEPT_COMMANDS = 10;
 const LONGEST_TOKEN = 63;
 const LONGEST_RESULT = 253;
@@ -51,27 +51,27 @@ function annotated({ observed }: ClusterView) {
     const word = value.slice(at + 1);
     const token = fitted(word || value);
     if (value === '' || done.some((run) => run.name === name && run.token === token)) return [];
-    // Taken for a token, the name of one member would restart all.
+    // Without this check, a member name with no `@` would be read as a token and restart all members.
     const isWellFormed = word !== '' && (at >= 0 || name === 'apply-now');
     return [{ name, argument: value.slice(0, Math.max(at, 0)), token, isWellFormed }];
   });
 }
 
-/** With a longer token no status could be written any more. */
+/** Shortens a token to the schema's limit. A longer token would make every status update fail. */
 function fitted(token: string): string {
   if (token.length <= LONGEST_TOKEN) return token;
   const hash = contentHash({ token });
   return token.slice(0, LONGEST_TOKEN - hash.length).toWellFormed() + hash;
 }
 
-/** As `status.commands` has it. */
+/** Formats a refusal as a result for `status.commands`. */
 export function refusalText(why: string): string {
   return `Refused: ${why}`.slice(0, LONGEST_RESULT);
 }
 
 /**
- * The status with commands that this process has run. What was observed may be older than their note in the status:
- * from that alone a command would be run again.
+ * Adds the commands that this process has run to the status. The observed status may be too old to record them, and
+ * they would then run again.
  */
 export function withCommands(
   status: MemoryClusterStatus,
@@ -85,7 +85,7 @@ export function withCommands(
   return { ...status, commands: lastCommands([...status.commands, ...missing]) };
 }
 
-/** The last ones; also the last of each name, or its annotation would be new again. */
+/** Keeps the most recent commands, and always the last one of each name: otherwise its annotation would run again. */
 export function lastCommands(runs: CommandsRun): CommandsRun {
   const isLast = (run: CommandsRun[number]): boolean =>
     runs.findLast(({ name }) => name === run.name) === run;
@@ -94,7 +94,7 @@ export function lastCommands(runs: CommandsRun): CommandsRun {
   return runs.filter((run) => !dropped.has(run));
 }
 
-/** Of the commands that have ended since `before`. */
+/** Returns Events for the commands that have ended since `before`. */
 export function commandEvents(before: CommandsRun, runs: CommandsRun): readonly EventInput[] {
   return runs
     .filter(({ name, token }) => !before.some((run) => run.name === name && run.token === token))
@@ -110,7 +110,7 @@ export function commandActions(view: ClusterView): readonly Action[] {
   return failovers(view).filter((step) => 'type' in step);
 }
 
-/** Commands that cannot be read, and failovers for which nothing is to be done. */
+/** Returns malformed commands, and failovers that are refused or need no action. */
 export function endedCommands(view: ClusterView): readonly EndedCommand[] {
   const result = refusalText('the value must be <argument>@<token>');
   const malformed = annotated(view).filter(({ isWellFormed }) => !isWellFormed);
@@ -121,8 +121,8 @@ export function endedCommands(view: ClusterView): readonly EndedCommand[] {
 }
 
 /**
- * The primary of the shard that the argument names hands over; to the member that the argument names, when it names
- * one. What cannot be done is refused, or it would happen on the day when it can.
+ * Plans `failover` commands: a switchover in the named shard or, if the argument names a member, to that member. A
+ * command that is impossible now is refused, because it would otherwise run unexpectedly once it becomes possible.
  */
 function failovers(view: ClusterView): readonly (Action | EndedCommand)[] {
   return newCommands(view).flatMap(({ name, argument, token }): (Action | EndedCommand)[] => {
@@ -142,7 +142,7 @@ function failovers(view: ClusterView): readonly (Action | EndedCommand)[] {
     const ids = heirs.flatMap(
       (heir) => view.observed.members.get(heir.name)?.status?.memberId ?? [],
     );
-    if (ids.length === 0) return refused(`no answer from ${heirs[0].name}`);
+    if (ids.length === 0) return refused(`no response from ${heirs[0].name}`);
     const target = argument === shard.name ? '' : ids[0];
     const { configIndex, term } = primary.status;
     return [{ type: 'hand-over', member: primary.name, configIndex, term, target, command }];

@@ -1,4 +1,7 @@
-/** Looks at one MemoryCluster: observe, plan, act; writes the status; says when to look again. */
+/**
+ * Reconciles one MemoryCluster: observes, plans, acts, writes the status, and returns the delay until the next
+ * reconcile.
+ */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { Couriers } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { World } from '#operator/controllers/context.ts';
@@ -20,7 +23,7 @@ import { Fleet } from './rollout/fleet.ts';
 import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
 import { Troubles } from './status/pod-failures.ts';
 
-/** Rounds of one look: each brings a new cluster a step on, without a wait for the caches in between. */
+/** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
 const SOON_MS = 50;
 
@@ -61,12 +64,13 @@ export class MemoryClusterController {
     for (let round = 1; ; round++) {
       const gathered = await this.#observe(key, object);
       const { previous } = gathered;
-      // Kept any longer, a note would come back when newer ones have pushed it out of the status.
+      // Forget a command once the status records it. Otherwise it would be added again after newer commands push it
+      // out.
       for (const { name, token } of previous?.commands ?? []) {
         if (ran.get(name)?.token === token) ran.delete(name);
       }
       const now = new Date().toISOString();
-      // No wait from here to the note: see fleet.ts.
+      // Do not await between here and `fleet.note`: see rollout/fleet.ts.
       const others = this.#world.caches.MemoryCluster.keys().filter((other) => other !== key);
       const observed = {
         ...gathered,
@@ -80,7 +84,8 @@ export class MemoryClusterController {
       this.#fleet.note(key, standing);
       const outcome = context === null ? null : await this.#act(key, context, observed, actions);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
-      // The next round, or the next look after a conflict, may not plan these deeds any more.
+      // Record the Events for actions now. The next round, or the reconcile after a conflict, may not plan these
+      // actions again.
       const deeds = events.filter(({ occasion }) => occasion !== undefined);
       for (const event of deeds) await this.#world.recorder.record(object, event);
       if (outcome?.progressed === true && outcome.failures.length === 0 && round < ROUNDS) continue;
@@ -106,7 +111,7 @@ export class MemoryClusterController {
     await this.#world.applier.patchMetadata('MemoryCluster', namespace, name, patch);
   }
 
-  /** The last command of each name that this process has run for the cluster, until its note was read. */
+  /** Returns the last command of each name that this process ran for the cluster and has not yet seen in the status. */
   #ranFor(key: string, { metadata }: KubeObject): Map<string, CommandsRun[number]> {
     const uid = metadata.uid ?? '';
     const known = this.#ran.get(key);
@@ -151,7 +156,7 @@ export class MemoryClusterController {
     return obstacles;
   }
 
-  /** Tells the metrics, and the ACL in use, what the cluster is now. */
+  /** Updates the cluster's metrics, and enqueues its ACL and Users if the applied users have changed. */
   #publish(key: string, observed: Observed, status: MemoryClusterStatus): void {
     const { usersInForce, enqueue } = this.#world;
     const { namespace = '' } = observed.object.metadata;
@@ -185,7 +190,10 @@ export class MemoryClusterController {
   }
 }
 
-/** null: not known now. A cache is always full, and wants no more shards for that. */
+/**
+ * Returns the recommended shard count, or null if unknown. With an `allkeys-*` policy, full memory is normal and needs
+ * no more shards.
+ */
 function shardsWanted({ cluster, members, settings }: Observed, count: number): number | null {
   const primaries = [...members.values()].flatMap(({ status }) =>
     status?.role === 'primary' && status.lease ? [status] : [],
@@ -195,7 +203,7 @@ function shardsWanted({ cluster, members, settings }: Observed, count: number): 
   return policy.startsWith('allkeys-') ? count : wantedShards(primaries);
 }
 
-/** Users in force that are from Users: without the `default` that the operator adds. */
+/** Returns the applied users that come from User resources, without the `default` user that the operator adds. */
 function admitted(observed: Observed, userNames: readonly string[]): readonly string[] {
   const { acl } = observed;
   if (acl.state !== 'found') return userNames;
@@ -210,13 +218,13 @@ function runOf(
   return { name, token, result, ...(refusedWriteMs === null ? {} : { refusedWriteMs }), time };
 }
 
-/** The users that a member leaves out, with its words. */
+/** Returns the users that a member rejected, each with the member's error message. */
 function refusedBy({ members }: Observed): Readonly<Record<string, string>> {
   return Object.fromEntries(
     [...members.values()].flatMap(({ name: member, status }) =>
       (status?.refusedUsers ?? []).map(({ name, message }) => [
         name,
-        `${member} leaves out ${message}`,
+        `${member} rejected ${message}`,
       ]),
     ),
   );

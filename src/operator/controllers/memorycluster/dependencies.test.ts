@@ -11,7 +11,7 @@ function change(change: 'add-learner' | 'promote' | 'remove'): Action {
   return { type: 'change-membership', member, change, memberId: 'new', configIndex: 7, term: 4 };
 }
 
-test('a vote is given only under a disruption budget that counts it', () => {
+test('a learner is promoted only after the disruption budget has been raised', () => {
   if (context === null) throw new Error('the spec cannot be read');
   const budget = { object: 'PodDisruptionBudget/shop-0001', state: 'written' };
   expect(needsOf(change('promote'), context)).toEqual([budget]);

@@ -1,6 +1,6 @@
 /**
- * Which object an action writes, and which objects must be there before it is safe or of use: what cannot be
- * written holds up these actions and no others. Pure.
+ * Declares which object each action writes and which objects the action requires. An object that cannot be written
+ * blocks only the actions that require it. Pure.
  */
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
@@ -16,14 +16,14 @@ import { parseMemberName } from '#operator/topology/members.ts';
 import type { Action } from './actions.ts';
 import { settingsSecretName } from './security/settings-secret.ts';
 
-/** An object, as `Kind/name`, that an action builds on. */
+/** An object, as `Kind/name`, that an action requires. */
 export interface Need {
   readonly object: string;
-  /** `there`: in any form; `written`: as it was planned. */
+  /** `there`: the object exists in any form. `written`: it was written as planned. */
   readonly state: 'there' | 'written';
 }
 
-/** The object that the action writes, as `Kind/name`; '' where it talks to a member. */
+/** Returns the object that the action writes, as `Kind/name`; '' if the action is a request to a member. */
 export function objectOf(action: Action, cluster: string): string {
   switch (action.type) {
     case 'make-ca':
@@ -63,28 +63,29 @@ export function needsOf(action: Action, context: ClusterContext): readonly Need[
       return action.manifest.kind === 'StatefulSet' ? needsOfPod(action.manifest, context) : [];
     case 'create':
       if (action.manifest.kind === 'Snapshot') return [];
-      // The record of volumes that are taken over: by then the settings are newer than theirs.
+      // For adopted volumes: the stored settings must be newer than those on the volumes before the bootstrap record is
+      // created.
       return [{ object: `Secret/${settingsSecretName(context.name)}`, state: 'written' }];
     case 'restart-pod': {
-      // From its old template it would be made again and again.
+      // With the old template, the pod would be recreated unchanged and restarted again and again.
       const member = action.pod.slice(0, -podName('').length);
       return [{ object: `StatefulSet/${member}`, state: 'written' }];
     }
     case 'change-membership': {
-      // With one voter more, the budget of before lets a drain take too many.
+      // With one more voter, the old budget would let a drain evict too many pods.
       const shard = parseMemberName(action.member)?.shard ?? '';
       const budget = `PodDisruptionBudget/${disruptionBudgetName(context.name, shard)}`;
       return action.change === 'promote' ? [{ object: budget, state: 'written' }] : [];
     }
     case 'remove-member':
-      // Unmarked, they would be taken for those of a member.
+      // Claims without the retired label would be mistaken for those of a current member.
       return action.marks.map((object) => ({ object, state: 'written' }));
     default:
       return [];
   }
 }
 
-/** What the pod mounts and runs as; and the policy, for nobody shall reach a pod before it is guarded. */
+/** A pod requires its volumes, its ServiceAccount and the NetworkPolicy, so that it is never reachable unprotected. */
 function needsOfPod(set: Manifest, { name }: ClusterContext): readonly Need[] {
   if (numberAt(set, 'spec', 'replicas') === 0) return [];
   const pod = ['spec', 'template', 'spec'];

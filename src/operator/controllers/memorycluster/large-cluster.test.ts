@@ -1,11 +1,11 @@
-/** Many members: whatever happens to all of them at once, the API server takes the status. */
+/** Tests that the status of a very large cluster fits the CRD schema, whatever happens to all members at once. */
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { MemberFacts, Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { created, NOW, running, serving } from './testing/observations.ts';
 
-/** 600 members: more than `pendingUpdates.members` may name. */
+/** 600 members, which is more than `pendingUpdates.members` can list. */
 const spec = { numShards: 200, numReplicasPerShard: 0 };
 
 function withAll(observed: Observed, change: (facts: MemberFacts) => MemberFacts): Observed {
@@ -59,7 +59,7 @@ const STAGES: readonly [string, () => Observed][] = [
 ];
 
 test.each(STAGES)(
-  '600 members that %s: the status passes the schema, in short',
+  '600 members that %s: the status passes the schema and its messages are short',
   (_, stage) => {
     const observed = stage();
     const { status } = plan(observed, NOW);

@@ -1,4 +1,4 @@
-/** Finds the backup that a new cluster begins with, and the courier that brings it. */
+/** Observes the backup that a new cluster is restored from, and the backup job that restores it. */
 import { isPlace } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { NOBODY } from '#operator/controllers/backup-job/backup-jobs.ts';
@@ -34,11 +34,11 @@ function originOf(
   const name = restoreFrom?.snapshotName ?? snapshotName;
   if (restoreFrom !== undefined && name === '') return { origin: restoreFrom, problem: '' };
   const object = caches.Snapshot.get(`${namespace}/${name}`);
-  if (object === undefined) return { origin: null, problem: `there is no Snapshot ${name}` };
+  if (object === undefined) return { origin: null, problem: `Snapshot ${name} not found` };
   const snapshot = parsed('Snapshot', object);
   const { completedAt, backups, manifest } = (snapshot.ok && snapshot.value.status) || {};
   if (completedAt === undefined || backups === undefined || !isPlace(backups)) {
-    return { origin: null, problem: `the Snapshot ${name} is not complete` };
+    return { origin: null, problem: `Snapshot ${name} is not complete` };
   }
   return { origin: { backups, manifest: manifest ?? '' }, problem: '' };
 }

@@ -1,4 +1,4 @@
-/** The Snapshots that matter to a cluster, as they stand in the cache. */
+/** Reads a cluster's Snapshots from the cache, including the one that `finalSnapshotName` names. */
 import { INDEX } from '#operator/controllers/context.ts';
 import type { World } from '#operator/controllers/context.ts';
 import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
@@ -39,7 +39,7 @@ function factsOf(snapshot: KubeObject): SnapshotFacts {
   };
 }
 
-/** Who asked for a Snapshot with these labels. */
+/** Returns whether a Snapshot with these labels is manual, automated or final. */
 export function sourceOf(labels: Readonly<Record<string, string>> = {}): SnapshotFacts['source'] {
   const source = labels[LABELS.source];
   return source === 'automated' || source === 'final' ? source : 'manual';

@@ -1,4 +1,6 @@
-/** A new cluster that begins with a backup: whom its courier visits, and that nothing half restored is ever served. */
+/**
+ * Tests restoring a new cluster from a backup: the backup job's task, and that partly restored data is never served.
+ */
 import { expect, test } from 'vitest';
 import type { CourierFacts, CourierSight } from '#operator/controllers/backup-job/job-state.ts';
 import type { Seed } from '#admin-client/wire.ts';
@@ -31,7 +33,7 @@ const ORIGIN: RestoreFacts['origin'] = {
   manifest: MANIFEST,
 };
 
-/** Two shards whose members run, unformed; each says that it holds `seedOf` it. */
+/** Returns two unformed shards whose members run. Each member reports the initial snapshot that `seedOf` returns. */
 function waiting(
   courier: CourierSight = NOBODY,
   seedOf: (member: string) => Seed | null | undefined = () => null,
@@ -48,7 +50,7 @@ function waiting(
   return { ...observed, members: new Map(members), restore };
 }
 
-/** memberIds of the shard that the member is in. */
+/** Returns the memberIds of the member's shard. */
 function beside({ members }: Observed, name: string): string[] {
   const shard = name.slice(0, name.lastIndexOf('-'));
   const all = [...members].filter(([other]) => other.startsWith(shard));
@@ -67,7 +69,7 @@ function sent(observed: Observed, now = NOW): Extract<Action, { type: 'send-cour
   return action.order;
 }
 
-/** A courier that was told what this cluster wants. */
+/** Returns a backup job whose task matches the cluster's current spec. */
 function courier(facts: CourierFacts): CourierSight {
   return { facts, errand: errandHash(sent(waiting()).task) };
 }
@@ -96,7 +98,7 @@ function records(observed: Observed): readonly unknown[] {
   );
 }
 
-test('its courier visits the first members of all shards, and no shard is formed before', () => {
+test('the restore task lists the first members of all shards, and no shard is formed before it ends', () => {
   const { task } = sent(waiting());
   expect(task).toMatchObject({
     task: 'restore',
@@ -119,18 +121,18 @@ test('its courier visits the first members of all shards, and no shard is formed
   });
 });
 
-test('what expires may be shifted, by the same time for all attempts of a courier', () => {
+test('expiry times can be shifted, by the same amount in all attempts of a backup job', () => {
   const restoreFrom = { snapshotName: 'monday', expiry: 'shift' };
   const observed = waiting(NOBODY, () => null, { numShards: 2, restoreFrom });
   const [first, second] = [sent(observed), sent(observed, LATER)];
   expect(first.task).toMatchObject({ expiry: 'shift', nowMs: Date.parse(NOW) });
   expect(second.task).toMatchObject({ nowMs: Date.parse(LATER) });
-  // the one that was sent first goes on
+  // The hash ignores the time, so the job that was started first continues.
   expect(errandHash(second.task)).toBe(errandHash(first.task));
   expect(errandHash(second.task)).not.toBe(errandHash(sent(waiting()).task));
 });
 
-test('all shards are formed when the courier says so and every member has its seed', () => {
+test('all shards are formed when the job reports success and every member has its initial snapshot', () => {
   const done = courier(RESTORED);
   expect(records(waiting(done, seedOf))).toMatchObject(
     SHARDS.map((shard) => ({ shard, seed: { digest: `digest-${shard}` } })),
@@ -141,7 +143,7 @@ test('all shards are formed when the courier says so and every member has its se
   expect(records(waiting(done, lacks))).toEqual([]);
 });
 
-test('what members hold of an earlier try forms nothing', () => {
+test('initial snapshots from an earlier attempt do not form a shard', () => {
   const busy = courier({ state: 'busy', percentage: 40, trouble: '' });
   const observed = waiting(busy, seedOf);
   expect(records(observed)).toEqual([]);
@@ -149,7 +151,7 @@ test('what members hold of an earlier try forms nothing', () => {
   expect(records(waiting({ ...courier(RESTORED), errand: 'another' }, seedOf))).toEqual([]);
 });
 
-test('when one shard is formed the others follow without the word of the courier', () => {
+test('once one shard is formed, the others are formed without a report from the job', () => {
   const observed = waiting(NOBODY, seedOf);
   const [record] = serving({ spec: SPEC }).records;
   const half = { ...observed, records: new Map([record]) };
@@ -157,7 +159,7 @@ test('when one shard is formed the others follow without the word of the courier
   expect(news(plan(half, NOW))).not.toContain('send-courier');
 });
 
-test('a failure says why, and is tried again after a while or with another spec', () => {
+test('a failed restore reports its cause and is retried after a delay or a spec change', () => {
   const message = 'shard 0001 needs 900 MiB, and its members have room for 320';
   const failed = courier({ state: 'failed', message, endedAt: NOW });
   const planned = plan(waiting(failed), NOW);
@@ -170,7 +172,7 @@ test('a failure says why, and is tried again after a while or with another spec'
   expect(other.status.phase).toBe('creating');
 });
 
-test('members whose image knows no seeds are named', () => {
+test('a member whose image cannot load an initial snapshot is named in the status', () => {
   const planned = plan(
     waiting(NOBODY, () => undefined),
     NOW,
@@ -179,7 +181,7 @@ test('members whose image knows no seeds are named', () => {
   expect(news(planned)).not.toContain('send-courier');
 });
 
-test('nothing is built for a Snapshot that is not complete', () => {
+test('nothing is created while the Snapshot is incomplete', () => {
   const problem = 'the Snapshot monday is not complete';
   const restore = { origin: null, problem, courier: NOBODY, hasCourier: false };
   const planned = plan({ ...created({ spec: SPEC }), restore }, NOW);
@@ -187,14 +189,14 @@ test('nothing is built for a Snapshot that is not complete', () => {
   expect(condition(planned, 'Accepted')).toBe(`False SnapshotNotReady: snapshotName: ${problem}`);
 });
 
-test('a cluster that has served and lost all begins empty where a person says so', () => {
+test('a cluster that has served and lost all data is formed empty, not restored again', () => {
   const previous = serving({ spec: SPEC }).previous;
   const planned = records({ ...waiting(), previous });
   expect(planned).toHaveLength(2);
   expect(planned[0]).not.toHaveProperty('seed');
 });
 
-test('a cluster that has begun needs its Snapshot no more, and keeps saying what it was', () => {
+test('a restored cluster no longer needs its Snapshot and keeps status.restore', () => {
   const observed = serving({ spec: SPEC });
   const restore = { origin: null, problem: 'there is none', courier: NOBODY, hasCourier: true };
   const previous = { ...plan(observed, NOW).status, restore: { place: 'p', manifest: 'm' } };

@@ -1,6 +1,7 @@
 /**
- * A new cluster that begins with a backup. A courier gives the first members of all shards their seeds; only when it
- * says that all of them are there a first shard is formed, so nothing half restored is ever served. Pure.
+ * Plans the restore of a new cluster from a backup. A backup job uploads an initial snapshot to the first members of
+ * every shard. No shard is formed until the job reports that all uploads are complete, so partly restored data is never
+ * served. Pure.
  */
 import type { RestoreTask } from '#backup/catalog/task.ts';
 import { describePlace } from '#api/backups.ts';
@@ -19,20 +20,20 @@ import type { Observed, RestoreFacts } from '#operator/controllers/memorycluster
 export type RestoreOrder = Extract<Action, { readonly type: 'send-courier' }>['order'];
 
 export interface Restoration {
-  /** What a courier is told; null: there is nothing to tell yet, or any more. */
+  /** The backup job to run; null if no job is needed yet, or any longer. */
   readonly order: RestoreOrder | null;
-  /** For each shard that is not formed the digest of what it begins with; null: not known yet. */
+  /** The digest of the initial snapshot of each unformed shard; null if not known yet. */
   readonly seeds: ReadonlyMap<string, string | null>;
-  /** Why it does not go on; '' when it does. */
+  /** Why the restore is blocked; '' if it is not. */
   readonly trouble: string;
 }
 
-/** Until a restore that failed is tried again. */
+/** Delay before a failed restore is retried. */
 const AGAIN_MS = 300_000;
-/** As many as the status has room for. */
+/** Maximum number of entries in `status.restore.leftOut`. */
 const MOST_LEFT_OUT = 20;
 
-/** A shard that has no record yet. */
+/** A shard that has no bootstrap record yet. */
 interface NewShard {
   readonly name: string;
   readonly slots: SlotRange;
@@ -44,13 +45,13 @@ interface NewShard {
 }
 
 interface Terms extends Pick<RestoreTask, 'maxmemoryBytes'> {
-  /** '' when it is not known yet. */
+  /** '' if not known yet. */
   readonly clusterId: string;
   /** RFC 3339. */
   readonly now: string;
 }
 
-/** null: the cluster begins empty, or has begun. */
+/** Returns null if the cluster starts empty or is already restored. */
 export function planRestoration(
   observed: Observed,
   context: ClusterContext,
@@ -62,7 +63,7 @@ export function planRestoration(
   if (shards.length === 0) return null;
   const seeds = (of: (shard: NewShard) => string | null): Restoration['seeds'] =>
     new Map(shards.map((shard) => [shard.name, of(shard)]));
-  // A record was made only when the seeds of all shards were there.
+  // If any bootstrap record exists, the initial snapshots of all shards were complete when it was created.
   const held = seeds(({ members }) => commonSeed(members));
   if (records.size > 0 && [...held.values()].every((digest) => digest !== null)) {
     return { order: null, seeds: held, trouble: '' };
@@ -75,7 +76,7 @@ export function planRestoration(
     members.filter(({ status }) => status?.seed === undefined),
   );
   if (old.length > 0) {
-    const trouble = `the image of ${old[0].name} is too old to begin with a backup`;
+    const trouble = `the image of ${old[0].name} is too old to restore a backup`;
     return { order: null, seeds: unknown, trouble };
   }
   const order = orderOf(restore.origin, context, shards, terms);
@@ -163,7 +164,7 @@ export function restoreActions(
   return isOver || isOther || facts.state === 'speechless' ? [dismiss] : [];
 }
 
-/** What the cluster begins with, for `kubectl describe`; it stays when it has begun. */
+/** Returns `status.restore`, which identifies the restored backup. It is kept after the restore has ended. */
 export function reportRestore({
   restore,
   previous,
@@ -186,12 +187,12 @@ export function reportRestore({
   };
 }
 
-/** Such a cluster is not new: where a person has it begin anew, it begins empty. */
+/** Returns true if the cluster has served clients. If an administrator forms such a cluster again, it starts empty. */
 export function hasServed(status: MemoryClusterStatus | undefined): boolean {
   return ['available', 'updating', 'unavailable'].includes(status?.phase ?? '');
 }
 
-/** Does a cluster of this spec begin with a backup, when it is new? */
+/** Returns true if a new cluster with this spec is restored from a backup. */
 export function beginsWithBackup(spec: MemoryClusterSpec): boolean {
   const isAsked = spec.snapshotName !== '' || spec.restoreFrom !== undefined;
   return isAsked && spec.storage.adoptClusterId === '';

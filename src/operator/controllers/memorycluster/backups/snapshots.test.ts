@@ -1,4 +1,6 @@
-/** What a cluster backs up by itself: every night, for so many days, and before it is deleted. */
+/**
+ * Tests a cluster's automatic Snapshots: the daily schedule, retention, copies, verification and the final Snapshot.
+ */
 import { expect, test } from 'vitest';
 import type { SnapshotFacts, Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -38,7 +40,7 @@ function health({ status }: Plan): string {
   return `${found?.status} ${found?.reason}`;
 }
 
-test('in its window a cluster makes one snapshot of itself, which outlives it', () => {
+test('a cluster creates one Snapshot in its window, without an owner reference', () => {
   const planned = at(NIGHT, []);
   expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110']);
   const made = planned.actions.find(({ type }) => type === 'create');
@@ -59,14 +61,14 @@ test('a nightly snapshot gets another name if an earlier cluster has used its na
   expect(news(at(NIGHT, [earlier]))).toEqual(['create Snapshot shop-auto-20260110-2']);
 });
 
-test('one that failed is tried again after a while, three times in a window', () => {
+test('a failed Snapshot is retried after a delay, with three attempts per window', () => {
   const failed = (minute: number) => snapshot(`2026-01-10T03:0${minute}:00Z`, 'failed');
   expect(news(at(NIGHT, [failed(5)]))).toEqual([]);
   expect(news(at(NIGHT, [failed(0)]))).toEqual(['create Snapshot shop-auto-20260110-2']);
   expect(news(at(NIGHT, [failed(0), failed(0), failed(0)]))).toEqual([]);
 });
 
-test('old ones go, but not the newest good one, nor any that somebody else has made', () => {
+test('retention deletes old Snapshots, but not the newest good one or any that this cluster did not create automatically', () => {
   const old = ['2026-01-01', '2026-01-02', '2026-01-03'].map((day) => `${day}T03:00:00Z`);
   const good = old.map((time) => snapshot(time, 'available'));
   const others = [
@@ -92,7 +94,7 @@ test.each([
   ['after a good one', [snapshot('2026-01-10T03:00:00Z', 'available')], {}, 'True Succeeding'],
   ['after a bad one', [snapshot('2026-01-10T03:00:00Z', 'failed')], {}, 'False LastFailed'],
   ['after two days', [snapshot('2026-01-08T03:00:00Z', 'available')], {}, 'False Overdue'],
-])('its health %s', (_, snapshots, spec, expected) => {
+])('BackupHealthy %s', (_, snapshots, spec, expected) => {
   expect(health(at(DAY, snapshots, spec))).toBe(expected);
 });
 
@@ -103,7 +105,7 @@ function copy(createdAt: string, phase: string, copyOf = GOOD.name): SnapshotFac
   return snapshot(createdAt, phase, { name: `copy-${createdAt}`, copyOf });
 }
 
-test('each automatic snapshot is copied when it is complete, where that is asked for', () => {
+test('with backupCopies, each automatic Snapshot is copied when it is complete', () => {
   expect(news(at(DAY, [GOOD]))).toEqual([]);
   const planned = at(DAY, [GOOD], FAR);
   expect(news(planned)).toEqual(['create Snapshot shop-auto-20260110-copy']);
@@ -126,7 +128,7 @@ test('each automatic snapshot is copied when it is complete, where that is asked
   expect(news(at(NIGHT, [snapshot('2026-01-10T03:00:01Z', 'creating')], FAR))).toEqual([]);
 });
 
-test('copies go as the automatic snapshots do, and none while it is copied', () => {
+test('retention also applies to copies, and no Snapshot is deleted while it is being copied', () => {
   const days = ['2026-01-03', '2026-01-02', '2026-01-01'].map((day) => `${day}T03:00:00Z`);
   const originals = days.map((time) => snapshot(time, 'available'));
   const copies = days.map((time) => copy(time, 'available', `s-${time}`));
@@ -142,7 +144,7 @@ test('copies go as the automatic snapshots do, and none while it is copied', () 
 
 const WEEKLY = { snapshotVerifyDays: 7 };
 
-test('the newest automatic snapshot is read back when that was not done for so many days', () => {
+test('the newest automatic Snapshot is verified if none was verified within snapshotVerifyDays', () => {
   const read = (verifiedAt: string) =>
     snapshot('2026-01-03T03:00:00Z', 'available', { name: 'old', verify: true, verifiedAt });
   const asked = [`verify-snapshot ${GOOD.name}`];
@@ -158,7 +160,7 @@ test('the newest automatic snapshot is read back when that was not done for so m
   expect(news(at(DAY, [snapshot(DAY, 'creating')], WEEKLY))).toEqual([]);
 });
 
-test('when the newest cannot be read back the one before it stays, too', () => {
+test('if the newest Snapshot fails verification, the previous one is kept too', () => {
   const verdict = { reason: 'NotWhole', message: 'block 7 is damaged' };
   const days = ['2026-01-04', '2026-01-03', '2026-01-02'].map((day) => `${day}T03:00:00Z`);
   const [bad, good, old] = days.map((time) => snapshot(time, 'available'));
@@ -185,13 +187,13 @@ test.each([
     'CopyFailed',
     'copy-2026-01-09T03:05:00Z: ',
   ],
-])('a snapshot that %s is told by the cluster', (_, snapshots, reason, message) => {
+])('a Snapshot that %s is reported in BackupHealthy', (_, snapshots, reason, message) => {
   const { status } = at(DAY, snapshots, FAR);
   const found = status.conditions.find(({ type }) => type === 'BackupHealthy');
   expect(found).toMatchObject({ status: 'False', reason, message });
 });
 
-test('copies and reading back without automatic snapshots are named as of no effect', () => {
+test('backupCopies and snapshotVerifyDays are listed as inactive without automatic Snapshots', () => {
   const { status } = at(DAY, [], { ...FAR, ...WEEKLY, snapshotRetentionLimit: 0 });
   expect(status.inactiveFields).toEqual(['backupCopies', 'snapshotVerifyDays']);
 });
@@ -208,7 +210,7 @@ function goodbye(phase: string, more: Partial<SnapshotFacts> = {}): SnapshotFact
   return snapshot(DAY, phase, { name: 'goodbye', source: 'final', ...more });
 }
 
-test('a cluster with a finalSnapshotName is held, and not when the name is taken out', () => {
+test('finalSnapshotName adds a finalizer, and clearing the field removes it', () => {
   const observed = serving({ spec: LAST });
   expect(plan(observed, DAY).finalizers).toEqual([FINALIZER]);
   const { object } = observed;
@@ -218,7 +220,7 @@ test('a cluster with a finalSnapshotName is held, and not when the name is taken
   expect(plan(without, DAY).finalizers).toEqual(['other']);
 });
 
-test('when it is deleted it lives on until its last snapshot is complete', () => {
+test('a deleted cluster keeps running until its final Snapshot is complete', () => {
   const observed = serving({ spec: LAST });
   const first = plan(deleted(observed), DAY);
   expect(first).toMatchObject({ finalizers: null, status: { phase: 'snapshotting' } });
@@ -241,7 +243,7 @@ test.each([
   ['is of a predecessor', goodbye('available', { clusterUid: 'uid-earlier' }), 'already exists'],
   ['is of another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
   ['is a copy', goodbye('available', { copyOf: 'monday' }), 'already exists'],
-])('a last snapshot that %s is said, and holds the cluster', (_, found, words) => {
+])('a final Snapshot that %s is reported and blocks the deletion', (_, found, words) => {
   const planned = plan(deleted(serving({ spec: LAST }), [found]), DAY);
   expect(planned.finalizers).toBeNull();
   const stalled = planned.status.conditions.find(({ type }) => type === 'Stalled');
@@ -249,7 +251,7 @@ test.each([
   expect(stalled?.message).toContain(words);
 });
 
-test('without a place for backups there is none, and the cluster says so before it is deleted', () => {
+test('without a backup location, finalSnapshotName is listed as inactive and does not block the deletion', () => {
   const observed = serving({ spec: { finalSnapshotName: 'goodbye' } });
   const planned = plan(observed, DAY);
   expect(planned).toMatchObject({
@@ -259,7 +261,7 @@ test('without a place for backups there is none, and the cluster says so before 
   expect(plan(deleted(observed), DAY).finalizers).toEqual([]);
 });
 
-test('neither a cluster without data nor a namespace that is deleted waits for a last snapshot', () => {
+test('deletion does not wait for a final Snapshot if the cluster has no data or its namespace is terminating', () => {
   expect(plan(deleted(running({ spec: LAST })), DAY).finalizers).toEqual([]);
   const message = 'snapshots "goodbye" is forbidden: namespace app is being terminated';
   const refused = { reason: 'Refused', object: 'Snapshot/goodbye', message } as const;

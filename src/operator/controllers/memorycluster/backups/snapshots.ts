@@ -1,7 +1,7 @@
 /**
- * The automatic Snapshots of a cluster: one in each snapshotWindow, kept for snapshotRetentionLimit days, and its copy
- * in another location. Retention never deletes a manual Snapshot, one of an earlier cluster of the same name, or the
- * newest good one. Pure.
+ * Plans a cluster's automatic Snapshots: one in each `snapshotWindow`, kept for `snapshotRetentionLimit` days, and its
+ * copy in another backup location. Retention never deletes a manual Snapshot, a Snapshot of an earlier cluster with the
+ * same name, or the newest good Snapshot. Pure.
  */
 import { isPlace } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
@@ -14,10 +14,10 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import type { SnapshotFacts } from '#operator/controllers/memorycluster/observed.ts';
 
 const DAY_MS = 86_400_000;
-/** In one window, when they fail. */
+/** Maximum number of attempts in one window. */
 const MOST_TRIES = 3;
 const BETWEEN_TRIES_MS = 600_000;
-/** After a window in which none was made. */
+/** Age at which the newest Snapshot is overdue: a whole window has passed without one. */
 const OVERDUE_MS = 2 * DAY_MS;
 
 /** @param now RFC 3339 */
@@ -39,7 +39,7 @@ export function automaticSnapshots(view: ClusterView, now: string): readonly Act
   ];
 }
 
-/** The backup of the window that is open. */
+/** Creates the Snapshot of the current window, if the window is open and one is due. */
 function tonight(view: ClusterView, own: readonly SnapshotFacts[], now: string): readonly Action[] {
   const { context, shards } = view;
   const { openedAtMs, isOpen } = lastOpening(windowOf(context), now);
@@ -52,7 +52,7 @@ function tonight(view: ClusterView, own: readonly SnapshotFacts[], now: string):
   return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
 }
 
-/** A copy of the newest backup, where copies are asked for; so each night's is copied when it is complete. */
+/** Copies the newest good backup if `backupCopies` is set, so each daily backup is copied once it is complete. */
 function copying(view: ClusterView, now: string): readonly Action[] {
   const { backupCopies: backups } = view.context.spec;
   const { originals, copies } = automatic(view);
@@ -65,7 +65,7 @@ function copying(view: ClusterView, now: string): readonly Action[] {
   return [{ type: 'create', manifest: snapshotOf(view, name, 'automated', spec) }];
 }
 
-/** Has the newest backup read back when none was found whole for so long. */
+/** Requests verification of the newest backup if none was verified within `snapshotVerifyDays`. */
 function readingBack(view: ClusterView, now: string): readonly Action[] {
   const { snapshotVerifyDays: days } = view.context.spec;
   const { originals } = automatic(view);
@@ -77,7 +77,7 @@ function readingBack(view: ClusterView, now: string): readonly Action[] {
   return isRecent ? [] : [{ type: 'verify-snapshot', name: newest.name, uid: newest.uid }];
 }
 
-/** @param tries of the same thing, the newest first */
+/** @param tries the earlier attempts at the same Snapshot, newest first */
 function isDue(tries: readonly SnapshotFacts[], now: string): boolean {
   const [last] = tries;
   if (last === undefined) return true;
@@ -101,7 +101,7 @@ function windowOf({ spec, uid }: ClusterContext): string {
   return spec.snapshotWindow || dailyWindowFor(uid);
 }
 
-/** Those of this very cluster, the newest first. */
+/** Returns the automatic Snapshots that have this cluster's ID, newest first. */
 function automatic({ observed, clusterId }: ClusterView): {
   readonly originals: readonly SnapshotFacts[];
   readonly copies: readonly SnapshotFacts[];
@@ -124,7 +124,7 @@ function expired(
   days: number,
   now: string,
 ): readonly SnapshotFacts[] {
-  // One that could not be read back may be whole all the same: the store did not answer, say.
+  // A backup that failed verification may still be intact, for example if the store did not respond.
   const kept = [own.find(isGood), own.find(({ phase }) => phase === 'available')];
   return own.filter((one) => {
     const isOver = one.phase === 'available' || one.phase === 'failed';
@@ -133,7 +133,7 @@ function expired(
   });
 }
 
-/** It has no owner: a backup outlives its cluster. */
+/** Builds a Snapshot manifest. It has no owner reference, because a backup outlives its cluster. */
 export function snapshotOf(
   { context, clusterId }: ClusterView,
   name: string,
@@ -162,31 +162,30 @@ type Health = Omit<
 export function backupHealth(view: ClusterView, now: string): Health {
   const { snapshotRetentionLimit, backups, backupCopies } = view.context.spec;
   if (snapshotRetentionLimit === 0) {
-    const message = 'no automatic snapshots are asked for';
+    const message = 'automatic snapshots are disabled';
     return { status: 'Unknown', reason: 'NotConfigured', message };
   }
   if (!isPlace(backups)) {
-    const message =
-      'automatic snapshots are asked for, and spec.backups does not say where they lie';
+    const message = 'automatic snapshots are enabled but have no backup location: set spec.backups';
     return { status: 'False', reason: 'NoPlace', message };
   }
   const { originals, copies } = automatic(view);
   const isOver = ({ phase }: SnapshotFacts): boolean => phase === 'available' || phase === 'failed';
   const last = originals.find(isOver);
   if (last === undefined) {
-    const message = `the first automatic snapshot is made in the window ${windowOf(view.context)}`;
+    const message = `the first automatic snapshot will be taken in the window ${windowOf(view.context)}`;
     return { status: 'Unknown', reason: 'NotYet', message };
   }
   if (last.phase === 'failed') {
     return { status: 'False', reason: 'LastFailed', message: `${last.name}: ${last.message}` };
   }
   if (Date.parse(now) - Date.parse(last.createdAt) > OVERDUE_MS) {
-    const message = `the last automatic snapshot is ${last.name}: none was made since`;
+    const message = `automatic snapshots are overdue: the last one is ${last.name}`;
     return { status: 'False', reason: 'Overdue', message };
   }
   const read = originals.find(({ verdict }) => ['Whole', 'NotWhole'].includes(verdict.reason));
   if (read?.verdict.reason === 'NotWhole') {
-    const message = `${read.name} could not be read back: ${read.verdict.message}`;
+    const message = `${read.name} failed verification: ${read.verdict.message}`;
     return { status: 'False', reason: 'NotWhole', message };
   }
   const copy = (isPlace(backupCopies) ? copies : []).find(

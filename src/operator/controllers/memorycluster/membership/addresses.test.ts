@@ -18,7 +18,7 @@ const HOST = 'shop-0001-002.app.svc.cluster.local';
 const FIRST = 'apply Service shop-0001-001';
 const SECOND = 'apply Service shop-0001-002';
 
-/** Every member says so of itself. */
+/** Merges `status` into the status of every member. */
 function withAll(observed: Observed, status: Partial<MemberStatus>): Observed {
   return [...observed.members.keys()].reduce(
     (sum, name) => withMember(sum, changed(sum, name, status)),
@@ -26,7 +26,7 @@ function withAll(observed: Observed, status: Partial<MemberStatus>): Observed {
   );
 }
 
-/** Members that can tell clients of a Service, and show the certificate that is in the Secret. */
+/** Returns a cluster whose members can advertise a Service and present the certificate that is in the Secret. */
 function able(spec: object = {}): Observed {
   const observed = serving({ spec });
   const clientNotAfter = observed.certificates.shown?.notAfter ?? '';
@@ -40,7 +40,7 @@ function memberServices(observed: Observed): readonly string[] {
   return inShort(plan(observed, NOW)).filter((line) => /Service shop-\d/.test(line));
 }
 
-/** What members are told of shop-0001-002. */
+/** Returns the peer hint for shop-0001-002 that is sent to the members. */
 function hint(observed: Observed): PeerHint | undefined {
   const told = plan(observed, NOW).actions.find((action) => action.type === 'put-peers');
   return told?.type === 'put-peers'
@@ -48,7 +48,7 @@ function hint(observed: Observed): PeerHint | undefined {
     : undefined;
 }
 
-test('each data member gets a Service; clients are told of it when it is there', () => {
+test('each data member gets a Service, which is advertised to clients once it exists', () => {
   const before = able();
   expect(memberServices(before)).toEqual([FIRST, SECOND]);
   expect(hint(before)?.clientHost).toBeUndefined();
@@ -59,11 +59,11 @@ test('each data member gets a Service; clients are told of it when it is there',
   });
 });
 
-test('members of the version before keep the names of their pods', () => {
+test('members of the previous version keep advertising their pod names', () => {
   expect(memberServices(serving())).toEqual([]);
 });
 
-test('a member gets its Service only when it shows clients the certificate that names it', () => {
+test('a member gets its Service only when it presents a certificate with the Service name', () => {
   const observed = able();
   const certificates = { clientNotAfter: '2026-01-02T00:00:00.000Z', peerNotAfter: '' };
   const late = withMember(observed, changed(observed, 'shop-0001-002', { certificates }));
@@ -73,7 +73,7 @@ test('a member gets its Service only when it shows clients the certificate that 
   expect(memberServices(other)).toEqual([]);
 });
 
-test('a certificate that is renewed takes no address away; one without the names does', () => {
+test('a renewed certificate keeps the advertised Service, and a certificate without its name does not', () => {
   const observed = able();
   const there = withApplied(observed, plan(observed, NOW).actions);
   const showing = (namesMembers: boolean): Observed => {
@@ -90,7 +90,7 @@ test('without TLS a member needs no certificate for its Service', () => {
   expect(memberServices(bare)).toEqual([FIRST, SECOND]);
 });
 
-test("a Service of that name that is somebody else's is not told to clients", () => {
+test('a Service of the same name with another owner is not advertised', () => {
   const observed = able();
   const there = withApplied(observed, plan(observed, NOW).actions);
   const key = 'Service/shop-0001-002';
@@ -99,7 +99,7 @@ test("a Service of that name that is somebody else's is not told to clients", ()
   expect(hint(taken)?.clientHost).toBeUndefined();
 });
 
-test('a member is told where the pods of all shards are; nobody is told again when one moves', () => {
+test('peer hints contain the pod addresses of all shards, and are not sent again when an address changes', () => {
   const observed = serving({ spec: { numShards: 2 } });
   const told = (peersHash: string, ip: string) => {
     const known = [...observed.members.values()].reduce(
@@ -117,7 +117,7 @@ test('a member is told where the pods of all shards are; nobody is told again wh
   expect(told(news?.hash ?? '', '10.0.0.9')).toEqual([]);
 });
 
-test('a shard that was added is given slots when clients find it', () => {
+test('a new shard receives slots only when clients can resolve its primary', () => {
   const observed = serving();
   const why = (secondsReady: number, status: Partial<MemberStatus>): string | undefined => {
     const { pod, ...facts } = changed(observed, 'shop-0001-001', status);

@@ -1,7 +1,7 @@
 /**
- * Where clients find a data member: at the Service of its own, whose address stays when the pod is made again,
- * or else at the name of its pod. A member gets its Service when it shows clients a certificate with that name,
- * and keeps it. Pure.
+ * Decides which address a data member advertises to clients: its own Service, whose address survives pod recreation, or
+ * else its pod name. A member gets its Service once it presents a certificate with the Service name, and then keeps the
+ * Service. Pure.
  */
 import { ownedBy } from '#kube/apply.ts';
 import { memberServiceHost, memberServiceName } from '#api/names.ts';
@@ -12,38 +12,38 @@ import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
 /**
- * A pod that was made again has a new address, which clients learn from DNS, and resolvers keep the old one for
- * a while: nobody hands over to it before, or writes would be refused for that long. Kubernetes' own DNS, as kubeadm
- * sets it up, keeps an answer for 30 seconds.
+ * How long DNS may return the old address of a recreated pod. The pod is not a switchover target during this time,
+ * because writes would fail until clients resolve it. The cluster DNS that kubeadm installs caches an answer for 30
+ * seconds.
  */
 const NAMES_KNOWN_MS = 35_000;
-/** The address of a Service stays; every node leads it to the new pod within a moment of it having an address. */
+/** How long the nodes take to route a Service's stable address to a new pod. */
 const ROUTES_KNOWN_MS = 3000;
 
 type Seen = Pick<ClusterView, 'observed' | 'context'>;
 
-/** The members' Services. No other action needs them: a quota may forbid them. */
+/** Applies the members' Services. No other action depends on them, because a quota may forbid them. */
 export function memberServiceActions(view: ClusterView): readonly Action[] {
   return view.members
     .filter((member) => member.kind === 'data' && (isThere(view, member) || mayHave(view, member)))
     .map((member) => ({ type: 'apply', manifest: memberService(view.context, member) }));
 }
 
-/** What members are to tell clients of `member`; undefined: the name of its pod. */
+/** Returns the host name to advertise for `member`; undefined means its pod name. */
 export function clientHostOf(view: ClusterView, member: Member): string | undefined {
   const { shown } = view.observed.certificates;
   const named = !view.context.spec.tlsEnabled || shown?.namesMembers === true;
   return named && isThere(view, member) ? memberServiceHost(view.context, member.name) : undefined;
 }
 
-/** Are clients told an address of `member` that stays? */
+/** Returns true if `member` advertises its stable Service address. */
 export function isFoundForGood({ observed, context }: Seen, member: string): boolean {
   const told = observed.members.get(member)?.status?.clientHost;
   return told === memberServiceHost(context, member);
 }
 
 /**
- * Do clients that knew its last address perhaps not find it yet?
+ * Returns true if the pod became ready so recently that clients may still use its old address.
  *
  * @param now RFC 3339
  */
@@ -54,8 +54,8 @@ export function isNew(view: Seen, name: string, now: string): boolean {
 }
 
 /**
- * Why a shard that was added is given no slots yet: clients would be sent to a place that they do not find, which
- * resolvers remember. '' when all are found.
+ * Returns why a new shard must not receive slots yet, or '' if it may. Clients would be redirected to a name that they
+ * cannot resolve yet, and resolvers cache that failure.
  *
  * @param now RFC 3339
  */
@@ -64,7 +64,7 @@ export function whyHidden(view: Seen, shards: readonly ShardView[], now: string)
     if (leaving || primary === undefined || primary.status.slots.length > 0) continue;
     const pod = view.observed.members.get(primary.name)?.pod;
     if (pod?.ready === true && !isNew(view, primary.name, now)) continue;
-    return `slots wait until clients find ${primary.name}`;
+    return `slot migration is paused until clients can reach ${primary.name}`;
   }
   return '';
 }
@@ -74,12 +74,12 @@ function isThere({ observed, context }: ClusterView, member: Member): boolean {
   return live !== undefined && ownedBy(context.uid)(live);
 }
 
-/** Can it tell clients of its Service, and will they accept the certificate that it shows them there? */
+/** Returns true if the member can advertise its Service and its certificate is valid for the Service name. */
 function mayHave({ observed, context }: ClusterView, member: Member): boolean {
   const status = observed.members.get(member.name)?.status;
   if (status?.clientHost === undefined) return false;
   if (!context.spec.tlsEnabled) return true;
   const { shown } = observed.certificates;
-  // The Secret reaches a running member after a while.
+  // An updated Secret reaches a running member only after a delay.
   return shown?.namesMembers === true && status.certificates?.clientNotAfter === shown.notAfter;
 }

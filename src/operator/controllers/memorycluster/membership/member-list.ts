@@ -1,6 +1,6 @@
 /**
- * Who belongs to a cluster: the shards and members that its spec asks for, and those that are there. What is to become
- * of the others, `#operator/topology` decides. Pure.
+ * Lists the shards and members of a cluster: those that the spec requires and those that exist. `#operator/topology`
+ * decides what happens to members that the spec no longer requires. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { controllerOf } from '#kube/object.ts';
@@ -37,7 +37,7 @@ export function shardRecords(known: Known, { storage }: Pick<Wish, 'storage'>): 
   };
 }
 
-/** Names of the shards of which there are claims of the cluster `id`. */
+/** Returns the names of the shards that have claims with the cluster ID `id`. */
 export function heldShards(known: Pick<Observed, 'live'>, id: string): readonly string[] {
   const claims = claimsOf(known).filter((claim) => clusterIdOf(claim) === id);
   const shards = claims.map(({ metadata }) => metadata.labels?.[LABELS.shard] ?? '');
@@ -45,9 +45,9 @@ export function heldShards(known: Pick<Observed, 'live'>, id: string): readonly 
 }
 
 /**
- * The members of `shards`, and all others that are there.
+ * Returns the members of `shards`, plus all other existing members.
  *
- * @param shards when the wish is not judged yet, those that it asks for
+ * @param shards defaults to the shards that the spec requests, before validation
  */
 export function rosterOf(
   observed: Known,
@@ -60,7 +60,7 @@ export function rosterOf(
   return withLeaving(wanted, existingMembers(observed));
 }
 
-/** Those that have a StatefulSet. */
+/** Returns the members that have a StatefulSet. */
 export function existingMembers(observed: Pick<Observed, 'live' | 'object'>): readonly Member[] {
   const { name } = observed.object.metadata;
   return setsOf(observed).flatMap((set): readonly Member[] => {
@@ -69,7 +69,7 @@ export function existingMembers(observed: Pick<Observed, 'live' | 'object'>): re
   });
 }
 
-/** The members' StatefulSets by name; those that are left over from a predecessor of the same name do not count. */
+/** Returns the members' StatefulSets, sorted by name. Excludes those left by an earlier cluster with the same name. */
 export function setsOf({ live, object }: Pick<Observed, 'live' | 'object'>): readonly KubeObject[] {
   return [...live.values()]
     .filter((set) => set.kind === 'StatefulSet')

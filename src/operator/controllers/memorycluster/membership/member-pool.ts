@@ -1,10 +1,12 @@
-/** Connections to the members' admin API, kept alive, and what each was last told. Nothing here decides. */
+/**
+ * Keeps connections to the members' admin API open, and remembers the peer hints last sent on each. Makes no decisions.
+ */
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import { NodeClient } from '#admin-client/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';
 import type { MemberFacts, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
 
-/** What the operator shows to members of one cluster. */
+/** The client certificate that the operator presents to the members of one cluster. */
 export interface OperatorIdentity {
   readonly clusterId: string;
   readonly certificate: string;
@@ -14,7 +16,7 @@ export interface OperatorIdentity {
 
 interface Connection {
   readonly client: NodeClient;
-  /** Address, pod and certificate that it is for; another one needs another connection. */
+  /** Identifies the address, pod and certificate. A change in any of them needs a new connection. */
   readonly fingerprint: string;
   peersHash: string;
 }
@@ -32,7 +34,7 @@ export class MemberPool {
     this.#onFailure = onFailure;
   }
 
-  /** The member's own word; `status` null with the reason when it cannot be had. */
+  /** Fetches the member's status. On failure, `status` is null and `error` has the reason. */
   async ask(
     cluster: string,
     name: string,
@@ -46,10 +48,11 @@ export class MemberPool {
       error,
       peersHash: '',
     });
-    if (pod === null) return nothing('it has no pod');
-    if (pod.ip === '') return nothing('its pod has no address yet');
+    if (pod === null) return nothing('the member has no pod');
+    if (pod.ip === '') return nothing('the pod has no IP address yet');
     const identity = await this.#identityOf(cluster);
-    if (identity === null || clusterId === undefined) return nothing('there is no peer CA yet');
+    if (identity === null || clusterId === undefined)
+      return nothing('the peer CA does not exist yet');
     const connection = this.#connect(`${cluster}/${name}`, pod, identity);
     try {
       const status = await connection.client.status();
@@ -60,7 +63,7 @@ export class MemberPool {
     }
   }
 
-  /** The connection of the last {@link ask}; null when there is none. */
+  /** Returns the connection of the last {@link ask}, or null if there is none. */
   client(cluster: string, name: string): NodeClient | null {
     return this.#connections.get(`${cluster}/${name}`)?.client ?? null;
   }
@@ -70,7 +73,7 @@ export class MemberPool {
     if (connection !== undefined) connection.peersHash = hash;
   }
 
-  /** Closes what belongs to a cluster that is gone. */
+  /** Closes the connections of a deleted cluster. */
   forget(cluster: string): void {
     for (const [key, { client }] of this.#connections) {
       if (!key.startsWith(`${cluster}/`)) continue;

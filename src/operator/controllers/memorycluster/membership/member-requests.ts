@@ -1,4 +1,6 @@
-/** What members are told: their shard's record, where the others are, settings. Pure. */
+/**
+ * Plans the requests that send members their shard's bootstrap record, their peers' addresses and the settings. Pure.
+ */
 import { effectiveParameters } from '#node/config/parameters.ts';
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
 import { identityConfigMap } from '#operator/resources/secrets.ts';
@@ -24,7 +26,10 @@ export function formationActions(view: ClusterView): readonly Action[] {
   });
 }
 
-/** Where everyone is, told to whoever answers and has not been told. Hints only. */
+/**
+ * Sends the peer hints to each reachable member that does not have the current ones. Correctness does not depend on
+ * them.
+ */
 export function peerActions(view: ClusterView): readonly Action[] {
   const { observed, context, shards } = view;
   const ids = new Map<string, string>();
@@ -63,9 +68,9 @@ export function peerActions(view: ClusterView): readonly Action[] {
 }
 
 /**
- * Where the pod of a member is, '' when unknown. For half a minute DNS leads to where it was, or still says that there
- * is no such name: members that are made at once would not find each other. Who has one address too few is dialled by
- * the member that has a new one, which is told of all others, so nobody is told again for this.
+ * Returns the IP address of a member's pod, or '' if unknown. For 30 seconds DNS may return the old address or no
+ * address, so members that start together would not find each other. An address change does not resend the hints: the
+ * member with the new address receives all other addresses and connects to its peers.
  */
 function addressOf({ observed }: ClusterView, member: string): string {
   const pod = observed.members.get(member)?.pod ?? null;
@@ -75,7 +80,7 @@ function addressOf({ observed }: ClusterView, member: string): string {
 export interface SettingsPlan {
   readonly actions: readonly Action[];
   readonly settings: Settings;
-  /** The least revision over the data members of shards that are formed; 0 before. */
+  /** The lowest settings revision among the data members of formed shards; 0 before any shard is formed. */
   readonly applied: number;
 }
 
@@ -87,14 +92,14 @@ export function planSettings(view: ClusterView): SettingsPlan {
     observed.settings,
     shards,
   );
-  // Who does not vote yet serves nobody.
+  // Members that do not vote yet serve no clients, so they do not count.
   const data = view.settled.flatMap(({ present }) => present.filter(({ kind }) => kind === 'data'));
   const before = observed.previous?.acl?.appliedRevision ?? 0;
   const revisions = data.map(
-    // Of a member that cannot be asked it is known what it had; it cannot have become less.
+    // An unreachable member has at least the revision that was last reported as applied.
     ({ name }) => observed.members.get(name)?.status?.settingsRevision ?? before,
   );
-  // A shard may go on with a log member alone.
+  // There may be no data member: a shard can recover with only a log member.
   const applied = revisions.length === 0 ? before : Math.min(...revisions);
   if (changed) return { actions: [{ type: 'store-settings', settings }], settings, applied };
   const actions = shards.flatMap(({ record, primary }): Action[] =>
