@@ -1,4 +1,4 @@
-/** The wire form of messages: what goes in comes out, and nothing else comes in. */
+/** Tests that Raft messages round-trip through the wire encoding and that malformed input is rejected. */
 import { expect, test } from 'vitest';
 import { ByteWriter } from '#base/bytes.ts';
 import { decodeMessage, encodeMessage, MalformedMessageError, MemberIds } from './codec.ts';
@@ -9,7 +9,7 @@ import type { Message } from './message.ts';
 const TO = { from: '0123456789abcdef', to: 'fedcba9876543210', term: 2 ** 40 };
 const BIG = Number.MAX_SAFE_INTEGER;
 
-/** One of each type: a missing one does not compile. */
+/** One sample of each message type. A missing type is a compile error. */
 const SAMPLES: { readonly [K in Message['type']]: Extract<Message, { type: K }> } = {
   'pre-vote': { ...TO, type: 'pre-vote', lastIndex: BIG, lastTerm: 3 },
   'pre-vote-reply': { ...TO, type: 'pre-vote-reply', granted: true },
@@ -61,12 +61,12 @@ function encode(message: Message): Uint8Array {
   return writer.copy();
 }
 
-test.each(Object.values(SAMPLES))('a $type message comes out as it went in', (message) => {
+test.each(Object.values(SAMPLES))('a $type message round-trips', (message) => {
   expect(decodeMessage(encode(message), ids)).toEqual(message);
 });
 
 test.each(Object.values(SAMPLES))(
-  'a $type message that is cut or too long is refused',
+  'a truncated or overlong $type message is rejected',
   (message) => {
     const bytes = encode(message);
     for (let end = 0; end < bytes.length; end++) {
@@ -76,7 +76,7 @@ test.each(Object.values(SAMPLES))(
   },
 );
 
-test('what no member would send is refused with a code', () => {
+test('an invalid message is rejected with MALFORMED_MESSAGE', () => {
   const { append, offer } = SAMPLES;
   const bad: Message[] = [
     { ...append, prevTerm: 6 },
@@ -100,7 +100,7 @@ test('what no member would send is refused with a code', () => {
   expect(() => decodeMessage(integer, ids)).toThrow(MalformedMessageError);
 });
 
-test('an id is one string however often it is read, and never another id’s', () => {
+test('the id cache returns the correct string, also after it overflows', () => {
   const few = new MemberIds();
   const bytes = new Uint8Array(60).map((_, at) => 97 + (at % 26));
   for (let round = 0; round < 3; round++) {

@@ -1,7 +1,7 @@
 /**
- * Codec: messages as bytes. One layout for all: type, term, from, to, then the type's own fields, in
- * the order of message.ts; integers as in ByteWriter. Frames, checksums and identities are the link's
- * business. What decodes is well-formed: entries follow prevIndex, their terms do not fall.
+ * Encodes and decodes Raft messages. All messages have the same layout: type, term, from, to, then the fields of the
+ * type in the order of message.ts. Integers are encoded by ByteWriter. The peer link handles framing, checksums and
+ * authentication. A decoded message is well-formed: its entries follow prevIndex and their terms do not decrease.
  */
 import { ByteReader, type ByteWriter, latin1 } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
@@ -9,12 +9,12 @@ import type { Entry } from './entry.ts';
 import { decodeMembership, encodeMembership } from './membership.ts';
 import type { Append, Message, Offer } from './message.ts';
 
-/** Thrown by {@link decodeMessage}: the peer speaks another protocol, or bytes were damaged. */
+/** Thrown by {@link decodeMessage} if the peer uses another protocol or the bytes are corrupt. */
 export class MalformedMessageError extends Error {
   readonly code = 'MALFORMED_MESSAGE';
 }
 
-/** Wire codes: only ever added to. */
+/** The type codes on the wire. Existing codes must never change. */
 const TYPE_CODES = {
   'pre-vote': 1,
   'pre-vote-reply': 2,
@@ -35,7 +35,7 @@ for (const [type, code] of Object.entries(TYPE_CODES)) TYPES[code] = type as Mes
 /** The longest memberId in bytes. */
 const ID_BYTES_MAX = 255;
 
-/** The ids in messages as strings, made once each: there are as many as members. */
+/** Interns the memberIds in messages, so that each string is created once per member. */
 export class MemberIds {
   #known: string[] = [];
 
@@ -109,20 +109,21 @@ export function encodeMessage(message: Message, writer: ByteWriter): void {
 }
 
 /**
- * The message that is all of `bytes`. Payloads are views of `bytes`; Raft copies what it keeps. Throws
- * {@link MalformedMessageError}, or TruncatedError when the bytes end too early.
+ * Decodes a message that spans all of `bytes`. Payloads are views of `bytes`; Raft copies those that it keeps. Throws
+ * {@link MalformedMessageError}, or TruncatedError if the input is too short.
  */
 export function decodeMessage(bytes: Uint8Array, ids: MemberIds): Message {
   const reader = new ByteReader(bytes);
   const message = readMessage(reader, ids);
-  if (reader.left !== 0) throw new MalformedMessageError(`${reader.left} bytes too many`);
+  if (reader.left !== 0)
+    throw new MalformedMessageError(`Raft message has ${reader.left} trailing bytes`);
   return message;
 }
 
 function readMessage(reader: ByteReader, ids: MemberIds): Message {
   const code = reader.uint8();
   const type = TYPES[code];
-  if (type === undefined) throw new MalformedMessageError(`unknown type ${code}`);
+  if (type === undefined) throw new MalformedMessageError(`unknown Raft message type ${code}`);
   const term = readInteger(reader);
   const from = readId(reader, ids);
   const to = readId(reader, ids);
@@ -205,12 +206,14 @@ function decodeAppend(reader: ByteReader, from: string, to: string, term: number
   let lastTerm = prevTerm;
   for (let i = 1; i <= count; i++) {
     const entryTerm = readInteger(reader);
-    if (entryTerm < lastTerm) throw new MalformedMessageError('entry terms fall');
+    if (entryTerm < lastTerm)
+      throw new MalformedMessageError('entry terms in an append message decrease');
     lastTerm = entryTerm;
     const kind = reader.uint8();
     entries.push({ index: prevIndex + i, term: entryTerm, kind, payload: reader.block() });
   }
-  if (lastTerm > term) throw new MalformedMessageError('an entry is newer than its leader');
+  if (lastTerm > term)
+    throw new MalformedMessageError('an entry has a higher term than its append message');
   return { type: 'append', from, to, term, prevIndex, prevTerm, commit, sentMs, entries };
 }
 
@@ -231,15 +234,18 @@ function decodeOffer(reader: ByteReader, from: string, to: string, term: number)
     membership: decodeMembership(reader.block()),
     sizeBytes: readInteger(reader),
   };
-  if (meta.term > term) throw new MalformedMessageError('a snapshot is newer than its leader');
+  if (meta.term > term)
+    throw new MalformedMessageError('an offered snapshot has a higher term than its message');
   if (meta.index === 0 || meta.configIndex > meta.index) {
-    throw new MalformedMessageError('a snapshot covers its membership');
+    throw new MalformedMessageError(
+      'an offered snapshot has index 0 or an index below its config index',
+    );
   }
   return { type: 'offer', from, to, term, meta, sentMs: readTime(reader) };
 }
 
 function writeId(writer: ByteWriter, id: string): void {
-  invariant(id.length <= ID_BYTES_MAX, 'a memberId is short');
+  invariant(id.length <= ID_BYTES_MAX, 'a memberId must not exceed 255 bytes');
   writer.uint8(id.length);
   for (let i = 0; i < id.length; i++) writer.uint8(id.charCodeAt(i));
 }
@@ -252,18 +258,20 @@ function readId(reader: ByteReader, ids: MemberIds): string {
 
 function readInteger(reader: ByteReader): number {
   const value = reader.uint53();
-  if (!Number.isSafeInteger(value)) throw new MalformedMessageError('an integer is too large');
+  if (!Number.isSafeInteger(value))
+    throw new MalformedMessageError('an integer in a Raft message is too large');
   return value;
 }
 
 function readTime(reader: ByteReader): number {
   const value = reader.float64();
-  if (!Number.isFinite(value)) throw new MalformedMessageError('a time is not finite');
+  if (!Number.isFinite(value))
+    throw new MalformedMessageError('a time in a Raft message is not finite');
   return value;
 }
 
 function readFlag(reader: ByteReader): boolean {
   const value = reader.uint8();
-  if (value > 1) throw new MalformedMessageError('a flag is 0 or 1');
+  if (value > 1) throw new MalformedMessageError('a flag in a Raft message is neither 0 nor 1');
   return value === 1;
 }

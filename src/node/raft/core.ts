@@ -1,9 +1,9 @@
 /**
- * Core: the state of one member and the transitions that every role shares. What a role does with it is
- * in election.ts, follower.ts, leader.ts, leadership-transfer.ts and reconfigure.ts; raft.ts is the way in.
+ * The Raft state of one member, and the transitions that all roles share. Role-specific logic is in election.ts,
+ * follower.ts, leader/ and reconfigure.ts. The public API is in raft.ts.
  *
- * Invariants: term never falls; a vote in a term never changes; `leadership` exists exactly while the
- * role is leader, `granted` holds votes only while it is pre-candidate or candidate.
+ * Invariants: the term never decreases; a vote in a term never changes; `leadership` is non-null exactly while the role
+ * is leader; `granted` holds votes only while the role is pre-candidate or candidate.
  */
 import { invariant } from '#base/invariant.ts';
 import { Durability } from './durability.ts';
@@ -17,14 +17,14 @@ import { RaftLog } from './raft-log.ts';
 import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
 
 /**
- * How much longer than the election timeout a wait may be, as a part of it (dissertation §9.3): enough that two members
- * that stand at the same time are rare, little enough that the shard does not wait for its next leader.
+ * The random extension of the election timeout, as a fraction of it (dissertation §9.3). It is large enough to make
+ * split votes rare, and small enough to keep failover short.
  */
 const WAIT_SPREAD = 0.5;
 
 /**
- * From the second election in a row that nobody wins waits double, up to this factor: votes may take long to reach slow
- * disks.
+ * The maximum election backoff factor. From the second consecutive election without a winner, the timeout doubles each
+ * time, because votes may take long to persist on slow disks.
  */
 const MOST_PATIENCE = 8;
 
@@ -37,31 +37,31 @@ export class Core {
   readonly durability: Durability;
   readonly memberships: MembershipHistory;
   readonly tally = new Tally();
-  /** The latest time that was given in; never falls. */
+  /** The latest time passed in by the caller. Never decreases. */
   nowMs: number;
   term: number;
   vote: string;
   role: Role = 'follower';
   /** The leader of `term`; '' while unknown. */
   leaderId = '';
-  /** The last term that had a leader, as far as this member knows; the one that it started in counts. */
+  /** The last term known to have had a leader. Initially the term at startup. */
   ledTerm: number;
   leadership: Leadership | null = null;
-  /** Who granted this member's present pre-vote or vote. */
+  /** The members that granted this member's current pre-vote or vote request. */
   granted: Set<string> = new Set();
-  /** When a member that does not lead stands, unless a leader is heard of before. */
+  /** The time at which a non-leader starts an election, unless it receives a message from a leader first. */
   standAtMs = 0;
-  /** Until then this member votes for nobody, because a leader's lease may rest on it. */
+  /** This member grants no vote until this time, because a leader's lease may depend on that. */
   promisedUntilMs: number;
-  /** When the pulse last answered a leader. */
+  /** The last time that the heartbeat thread acknowledged a leader's heartbeat. */
   pulseMs = -Infinity;
-  /** What was handed out as committed is needed no more up to here. */
+  /** The state machine has applied the entries up to this index and no longer needs them. */
   appliedIndex: number;
-  /** The newest snapshot of this member that is durable: what may be dropped from the log, and offered. */
+  /** This member's newest durable snapshot. It limits log compaction and is the one offered to followers. */
   snapshot: SnapshotMeta | null;
-  /** A file to be fetched, once the term in which it was offered is on disk. */
+  /** A snapshot to fetch once the term in which it was offered is durable. */
   fetch: SnapshotOffer | null = null;
-  /** The last offer that was not taken up, in its term: who waits for an answer. */
+  /** The last snapshot offer that has not been acknowledged: its leader, term and send time. */
   unanswered: { readonly leader: string; readonly term: number; readonly sentMs: number } | null =
     null;
   freeToStand = true;
@@ -89,13 +89,13 @@ export class Core {
     this.term = recovered.hardState.term;
     this.vote = recovered.hardState.vote;
     if (this.log.lastTerm > this.term) {
-      // Entries of a unit reached the disk and its hard state did not: no vote of that term ever left.
+      // A write's entries reached the disk but its hard state did not, so no vote of that term was ever sent.
       this.term = this.log.lastTerm;
       this.vote = '';
       this.durability.hardStateChanged();
     }
     this.ledTerm = this.term;
-    // It may have acknowledged a leader just before it stopped.
+    // This member may have acknowledged a leader just before it stopped.
     this.promisedUntilMs = nowMs + options.electionTimeoutMs;
     this.restartElectionTimer();
   }
@@ -114,12 +114,12 @@ export class Core {
     return { term: this.term, vote: this.vote, commit };
   }
 
-  /** Draws a new wait before this member stands, from now. */
+  /** Resets the election timer to a new randomized timeout. */
   restartElectionTimer(): void {
     this.standAtMs = this.nowMs + this.drawWait();
   }
 
-  /** How long this member waits this time before it stands, in milliseconds. */
+  /** Returns a randomized election timeout in milliseconds, including backoff and the configured delay. */
   drawWait(): number {
     const { electionTimeoutMs, random } = this.options;
     const spread = 1 + WAIT_SPREAD * (random.uint32() / 0x1_0000_0000);
@@ -130,7 +130,7 @@ export class Core {
 
   /** Becomes a follower in `term`, of `leaderId` if that is known. */
   follow(term: number, leaderId: string): void {
-    invariant(term >= this.term, 'a term never falls');
+    invariant(term >= this.term, 'the term must not decrease');
     if (term > this.term) {
       this.term = term;
       this.vote = '';
@@ -144,26 +144,26 @@ export class Core {
     this.granted.clear();
   }
 
-  /** Votes for `candidate` in the present term. */
+  /** Votes for `candidate` in the current term. */
   voteFor(candidate: string): void {
     if (this.vote === candidate) return;
-    invariant(this.vote === '', 'a vote in a term never changes');
+    invariant(this.vote === '', 'a vote in a term must not change');
     this.vote = candidate;
     this.durability.hardStateChanged();
   }
 
   /**
-   * True while a vote in `term`, which is not below the present one, could break a lease that rests on this member; a
-   * leader counts as its own follower. From a false answer on, the pulse promises nothing to a leader of an
-   * earlier term: to be asked right before the vote.
+   * Returns true while a vote in `term` (at least the current term) could break a lease that depends on this member. A
+   * leader counts as its own follower. Once this returns false, the heartbeat thread makes no more promises to a leader
+   * of an earlier term. Call it immediately before voting.
    */
   isPromised(term: number): boolean {
     if (this.role === 'leader' || this.nowMs < this.promisedUntilMs) return true;
-    // last, because it disturbs the pulse
+    // Checked last, because it suspends the heartbeat thread's acknowledgments.
     return this.nowMs < this.options.votePort.beforeVote(term);
   }
 
-  /** Appends to the log in memory and to what is to be written. */
+  /** Appends an entry to the in-memory log and queues it for writing. */
   append(entry: Entry): void {
     this.durability.append(this.log.append(entry));
     if (entry.kind === ENTRY_CONFIG) {
@@ -171,7 +171,7 @@ export class Core {
     }
   }
 
-  /** Lets go of entries in memory that are over the limit, or that all have. */
+  /** Evicts cached entries that exceed the memory limit or that all followers have. */
   trimLog(): void {
     let spreadIndex = this.log.lastIndex;
     if (this.leadership !== null) {
@@ -180,28 +180,28 @@ export class Core {
     this.log.trim(this.durability.durableIndex, this.appliedIndex, spreadIndex);
   }
 
-  /** Everything gives way to a snapshot: the log is empty and begins after it. */
+  /** Resets the log and the membership to a snapshot. The log is then empty and starts after the snapshot. */
   restart({ index, term, configIndex, membership }: SnapshotMeta): void {
     this.log.restart(index, term);
     this.durability.restart(index, term);
     this.memberships.restart(configIndex, membership);
   }
 
-  /** Drops the entries `from` and above everywhere. */
+  /** Removes the entries from index `from` on from the log, the pending writes and the membership history. */
   truncate(from: number): void {
     this.log.truncate(from);
     this.durability.truncate(from);
     this.memberships.truncate(from);
   }
 
-  /** What was handed out up to `index` is applied. */
+  /** Records that the state machine has applied the entries up to `index`. */
   applied(index: number): void {
     if (index <= this.appliedIndex) return;
     this.appliedIndex = index;
     this.memberships.applied(index);
   }
 
-  /** Bytes free on this member's disk, as messages carry them. */
+  /** Returns the free bytes on this member's disk, clamped to the range that messages can carry. */
   freeBytes(): number {
     const bytes = Math.floor(this.options.freeBytes());
     return Math.min(Math.max(bytes, 0), Number.MAX_SAFE_INTEGER);

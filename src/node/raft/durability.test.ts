@@ -1,4 +1,4 @@
-/** What is on disk, being written, and waiting for it (SPEC R7). */
+/** Tests the tracking of pending writes and of the messages that wait for them (SPEC R7). */
 import { expect, test } from 'vitest';
 import { Durability } from './durability.ts';
 import type { Message } from './message.ts';
@@ -14,7 +14,7 @@ const note = (sentMs: number): Message => ({
   freeBytes: 0,
 });
 
-test('a message waits for what had changed when it was made, and for no more', () => {
+test('a message waits only for the changes made before it was created', () => {
   const durability = new Durability(0);
   durability.sendWhenPersisted(note(1));
   expect(durability.takeMessages()).toEqual([note(1)]);
@@ -31,7 +31,7 @@ test('a message waits for what had changed when it was made, and for no more', (
   expect(durability.takePersist(hardState)).toBeNull();
 });
 
-test('units are reported in order', () => {
+test('writes must be reported in order', () => {
   const durability = new Durability(0);
   for (let index = 1; index <= 2; index++) {
     durability.append(entry(index, 1));
@@ -40,7 +40,7 @@ test('units are reported in order', () => {
   expect(() => durability.persisted(2)).toThrow('in order');
 });
 
-test('what was cut off and appended again is not durable through the old write', () => {
+test('an earlier write does not make a truncated and re-appended index durable', () => {
   const durability = new Durability(2);
   durability.append(entry(3, 1));
   durability.append(entry(4, 1));
@@ -54,7 +54,7 @@ test('what was cut off and appended again is not durable through the old write',
   expect(durability.durableIndex).toBe(3);
 });
 
-test('entries that no unit has are cut off without the disk', () => {
+test('truncating entries that were not yet submitted needs no disk write', () => {
   const durability = new Durability(2);
   for (let index = 3; index <= 5; index++) durability.append(entry(index, 1));
   durability.truncate(4);
@@ -73,7 +73,7 @@ test('entries that no unit has are cut off without the disk', () => {
   expect(durability.durableIndex).toBe(0);
 });
 
-test('a restart drops what was to be written, and what is being written counts for nothing', () => {
+test('a restart discards queued entries, and writes in flight do not advance the durable index', () => {
   const durability = new Durability(2);
   durability.append(entry(3, 1));
   durability.takePersist(hardState);
@@ -103,7 +103,7 @@ test('a restart drops what was to be written, and what is being written counts f
   expect(durability.takePersist(hardState)).toMatchObject({ restart: { index: 30 }, entries: [] });
 });
 
-test('a hard state is durable when its unit, and no other, is on disk', () => {
+test('a hard state is durable only when the write that contains it is', () => {
   const durability = new Durability(0);
   expect(durability.hardStateDurable).toBe(true);
   durability.append(entry(1, 1));

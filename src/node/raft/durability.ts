@@ -1,12 +1,11 @@
 /**
- * Durability: what is to be written, what is being written, and which messages must wait for it.
+ * Tracks the changes that Raft must persist, the writes in flight, and the messages that must wait for them.
  *
- * The rule of SPEC R7: a message that says "I voted" or "I have it" leaves only after everything that
- * was to be written when it was made is on disk. The disk works in order, so one number per message is
- * enough: the seq of the last unit it depends on.
+ * SPEC R7: a message that grants a vote or acknowledges entries is sent only after all changes made before it are
+ * durable. The disk completes writes in order, so each message needs only the seq of the last write that it depends on.
  *
- * Invariants: seqs are given out and reported in order; durableIndex is the last index up to which the
- * member's present log is on its disk, whatever the disk is still busy with; 0 while a restart of the log is not.
+ * Invariants: seqs are assigned and reported in order. durableIndex is the highest index up to which the member's
+ * current log is on disk, regardless of writes in flight. It is 0 while a restart of the log is not yet durable.
  */
 import { invariant } from '#base/invariant.ts';
 import { type Entry, entryBytes } from './entry.ts';
@@ -15,19 +14,19 @@ import type { Message } from './message.ts';
 import type { Persist } from './ready.ts';
 
 export class Durability {
-  /** Of the entries in units that the disk has, and has not reported. */
+  /** The size of the entries that were submitted to the disk but are not yet reported as durable. */
   unsyncedBytes = 0;
   #durableIndex: number;
-  /** What the next unit will hold. */
+  /** This field and the next three hold the content of the next write. */
   #hardStateDue = false;
   #restart: { readonly index: number; readonly term: number } | null = null;
   #truncateFrom: number | null = null;
   #entries: Entry[] = [];
-  /** Units handed to the disk, oldest first. `lastIndex`: what the log's end on disk will be, 0 = as before. */
+  /** Writes in flight, oldest first. `lastIndex` is the last log index on disk after the write, or 0 if unchanged. */
   readonly #writing: { readonly seq: number; readonly bytes: number; lastIndex: number }[] = [];
   #seq = 0;
   #persistedSeq = 0;
-  /** The last unit with a hard state. */
+  /** The seq of the last write that contains a hard state. */
   #hardStateSeq = 0;
   #messages: Message[] = [];
   /** Ascending by `seq`. */
@@ -42,12 +41,12 @@ export class Durability {
     return this.#durableIndex;
   }
 
-  /** True when the present term and vote are on disk. */
+  /** True if the current term and vote are on disk. */
   get hardStateDurable(): boolean {
     return !this.#hardStateDue && this.#hardStateSeq <= this.#persistedSeq;
   }
 
-  /** Term or vote changed. */
+  /** Records that the term or the vote has changed. */
   hardStateChanged(): void {
     this.#hardStateDue = true;
   }
@@ -56,7 +55,7 @@ export class Durability {
     this.#entries.push(entry);
   }
 
-  /** Entries `from` and above were dropped from the log. */
+  /** Records that the entries from index `from` on were removed from the log. */
   truncate(from: number): void {
     const pending = this.#entries;
     if (pending.length > 0 && pending[0].index <= from) {
@@ -69,7 +68,7 @@ export class Durability {
     for (const unit of this.#writing) unit.lastIndex = Math.min(unit.lastIndex, from - 1);
   }
 
-  /** The log is empty and begins after this entry, whatever was in it or is still being written. */
+  /** Records that the log restarts empty after this entry, superseding its content and all writes in flight. */
   restart(index: number, term: number): void {
     this.#entries = [];
     this.#truncateFrom = null;
@@ -90,7 +89,7 @@ export class Durability {
     else this.#held.push({ seq, message });
   }
 
-  /** What changed since the last call as a unit for the disk, or null. */
+  /** Returns the changes since the last call as one write request, or null if there are none. */
   takePersist(hardState: () => HardState): Persist | null {
     if (!this.#changed) return null;
     const entries = this.#entries;
@@ -115,17 +114,17 @@ export class Durability {
     return persist;
   }
 
-  /** The messages that may leave now. */
+  /** Returns the messages that can be sent now. */
   takeMessages(): readonly Message[] {
     const messages = this.#messages;
     if (messages.length > 0) this.#messages = [];
     return messages;
   }
 
-  /** Unit `seq` is on disk. Returns the messages that waited for it, to be sent or taken in. */
+  /** Records that write `seq` is durable. Returns the messages that waited for it, to send or deliver locally. */
   persisted(seq: number): readonly Message[] {
     const unit = this.#writing.shift();
-    invariant(unit !== undefined && unit.seq === seq, 'units are persisted in order');
+    invariant(unit !== undefined && unit.seq === seq, 'writes must be persisted in order');
     this.#persistedSeq = seq;
     this.unsyncedBytes -= unit.bytes;
     this.#durableIndex = Math.max(this.#durableIndex, unit.lastIndex);

@@ -1,18 +1,18 @@
 /**
- * Election: standing and voting (dissertation §3.4, §3.6.1), with a pre-vote first (§9.6) so that a
- * member that cannot win raises nobody's term.
+ * Implements leader election (dissertation §3.4, §3.6.1). A pre-vote phase (§9.6) ensures that a member that cannot win
+ * does not raise any member's term.
  *
- * A member that lately acknowledged a leader, or has just started, ignores both kinds of request: that
- * is the promise on which leases rest (SPEC R6), and what keeps removed members from disturbing (§4.2.3).
- * It also binds this member's own vote: its pulse may have promised what its core has not heard of.
- * Only a vote request of a hand-over passes: there the leader itself gave its lease up.
+ * A member that recently acknowledged a leader, or has just started, ignores pre-vote and vote requests. Leases depend
+ * on this promise (SPEC R6), and it also keeps removed members from disrupting the group (§4.2.3). The promise also
+ * blocks the member's vote for itself, because its heartbeat thread may have made a promise that the core has not seen
+ * yet. Only the vote request of a leadership transfer bypasses it, because the leader has given up its lease.
  */
 import type { Core } from './core.ts';
 import { lead } from './leader/leader.ts';
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts';
 import { majorityOf } from './leader/quorum.ts';
 
-/** The election timeout is over: asks whether it would be elected. */
+/** Handles an election timeout by starting a pre-vote. */
 export function standIfElectable(core: Core): void {
   core.restartElectionTimer();
   if (!core.isVoter || !core.freeToStand || core.isPromised(core.term + 1)) return;
@@ -36,7 +36,7 @@ export function standIfElectable(core: Core): void {
   }
 }
 
-/** Stands in the next term. The own vote, like the requests, counts when it is on disk. */
+/** Becomes a candidate in the next term. The own vote counts, and requests are sent, only once they are durable. */
 export function stand(core: Core, handOver: boolean): void {
   if (!handOver && core.isPromised(core.term + 1)) {
     core.follow(core.term, core.leaderId);
@@ -55,7 +55,7 @@ export function stand(core: Core, handOver: boolean): void {
   }
 }
 
-/** Someone asks whether this member would vote for it. */
+/** Handles a pre-vote request. */
 export function onPreVote(core: Core, message: PreVote): void {
   if (message.term > core.term && core.isPromised(message.term)) return;
   const granted =
@@ -71,14 +71,14 @@ export function onPreVote(core: Core, message: PreVote): void {
   else core.durability.send(reply);
 }
 
-/** A member would, or would not, vote for this one. */
+/** Handles a pre-vote reply. */
 export function onPreVoteReply(core: Core, message: PreVoteReply): void {
   if (!message.granted || core.role !== 'pre-candidate' || message.term !== core.term + 1) return;
   core.granted.add(message.from);
   if (hasMajority(core)) stand(core, false);
 }
 
-/** Someone asks for a vote. */
+/** Handles a vote request. */
 export function onVote(core: Core, message: Vote): void {
   if (!message.handOver && message.term >= core.term && core.isPromised(message.term)) return;
   if (message.term > core.term) core.follow(message.term, '');
@@ -101,7 +101,7 @@ export function onVote(core: Core, message: Vote): void {
   }
 }
 
-/** A vote of this term, also this member's own once it is on disk. */
+/** Handles a vote reply of the current term, including this member's own vote once it is durable. */
 export function onVoteReply(core: Core, message: VoteReply): void {
   if (!message.granted || core.role !== 'candidate') return;
   core.granted.add(message.from);

@@ -1,10 +1,10 @@
 /**
- * Entry: one unit of the transaction log. An (index, term) pair names the same entry on every member
- * that has it (SPEC R3), so entries are immutable. Those that Raft gives out are views of memory that it uses
- * again one day; Ready says until when each is good.
+ * Defines the entries of the Raft log. An (index, term) pair identifies the same entry on every member (SPEC R3), so
+ * entries are immutable. The payloads that Raft returns are views of memory that it later reuses; `Ready` documents how
+ * long each stays valid.
  */
 
-/** One unit of the log. `index` counts from 1 without gaps; `term` never falls along the log. */
+/** A log entry. `index` counts from 1 without gaps, and `term` never decreases along the log. */
 export interface Entry {
   readonly index: number;
   readonly term: number;
@@ -13,18 +13,18 @@ export interface Entry {
   readonly payload: Uint8Array;
 }
 
-/** What a new leader appends first: an entry of its own term to commit by. Its payload is empty. */
+/** The empty entry that a new leader appends first, so that it has an entry of its own term to commit. */
 export const ENTRY_NOOP = 0;
 
-/** A membership, from the moment it is appended; see membership.ts for the payload. */
+/** A membership change, which takes effect when it is appended. See membership.ts for the payload. */
 export const ENTRY_CONFIG = 1;
 
 /** The highest entry kind that fits a message and the disk. */
 export const ENTRY_KIND_MAX = 255;
 
 /**
- * The *format level* up to which this program reads the log. The high four bits of an entry's kind are the level that
- * its reader needs: a program of a lower one is sent no such entry, and refuses a disk that has one.
+ * The highest *format level* that this program can read. The high four bits of an entry's kind are the level that the
+ * entry requires. A program of a lower level is never sent such an entry, and refuses a disk that contains one.
  */
 export const FORMAT_LEVEL = 5;
 
@@ -32,10 +32,10 @@ export function levelOf(kind: number): number {
   return kind >> 4;
 }
 
-/** What an entry is taken to cost beyond its payload, on the wire, on disk and in memory. */
+/** The assumed size of an entry beyond its payload, on the wire, on disk and in memory. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
-/** Bytes that `entry` counts for in every limit. */
+/** Returns the size of `entry` as counted by all limits. */
 export function entryBytes(entry: Entry): number {
   return entry.payload.length + ENTRY_OVERHEAD_BYTES;
 }

@@ -1,12 +1,12 @@
 /**
- * Follower: takes the leader's log as its own (dissertation §3.5) and promises it, with every answer,
- * no vote for the shortest election timeout (SPEC R6).
+ * Implements the follower role, which replicates the leader's log (dissertation §3.5). Each reply to the leader is also
+ * a promise not to vote for the minimum election timeout (SPEC R6).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';
 import { type Append, type Commit, type Heartbeat, NOTHING_SENT_MS } from './message.ts';
 
-/** An append of the present term. */
+/** Handles an append message of the current term. */
 export function onAppend(core: Core, message: Append): void {
   heed(core, message.from);
   const { log } = core;
@@ -27,7 +27,7 @@ export function onAppend(core: Core, message: Append): void {
   accept(core, message.from, index, message.sentMs);
 }
 
-/** Tells the leader, once it is on disk, that this member has the leader's log up to `index`. */
+/** Acknowledges the leader's log up to `index`, once it is durable. */
 export function accept(core: Core, leader: string, index: number, sentMs: number): void {
   core.durability.sendWhenPersisted({
     type: 'append-reply',
@@ -43,28 +43,28 @@ export function accept(core: Core, leader: string, index: number, sentMs: number
   });
 }
 
-/** A heartbeat of the present term. */
+/** Handles a heartbeat of the current term. */
 export function onHeartbeat(core: Core, message: Heartbeat): void {
   heed(core, message.from);
   const { commit, commitTerm } = message;
   if (commit > core.log.commitIndex) {
     if (core.log.matches(commit, commitTerm)) core.log.commitTo(commit);
-    // the leader names only what this member has acknowledged (SPEC R10)
+    // The leader names only entries that this member has acknowledged, so the entry was lost (SPEC R10).
     else refuse(core, message, commit, commitTerm);
   }
   answer(core, message.from, message.sentMs);
 }
 
-/** Something is committed, in the present term. */
+/** Handles a commit message of the current term. */
 export function onCommit(core: Core, { from, commit, commitTerm }: Commit): void {
   heed(core, from);
-  // else what it was sent is on its way, or lost
+  // If the entry does not match, the append that carries it is still in transit or was lost.
   if (commit > core.log.commitIndex && core.log.matches(commit, commitTerm)) {
     core.log.commitTo(commit);
   }
 }
 
-/** Says that the leader's message of `sentMs` was heard. */
+/** Sends a heartbeat reply that acknowledges the leader's message sent at `sentMs`. */
 export function answer(core: Core, to: string, sentMs: number): void {
   const { id: from, term } = core;
   const freeBytes = core.freeBytes();
@@ -72,15 +72,17 @@ export function answer(core: Core, to: string, sentMs: number): void {
 }
 
 /**
- * Answers a leader of an earlier term, so that it learns of the present one. (Otherwise a member whose
- * term ran ahead could never be heard again: its pre-votes are ignored and it ignores the leader.) By the time it
- * reads this it may lead the present term itself, even in another process: it is no acknowledgement.
+ * Replies to a leader of an earlier term so that it learns the current term. Otherwise a member whose term ran ahead
+ * could never rejoin: its pre-votes are ignored, and it ignores the leader. The reply carries no send time and is not
+ * an acknowledgment, because by the time it arrives the recipient may lead the current term, even in a new process.
  */
 export function refuseEarlierTerm(core: Core, leader: string): void {
   answer(core, leader, NOTHING_SENT_MS);
 }
 
-/** The pulse answered a leader of the present term at `atMs`; it promised no vote by that. */
+/**
+ * Records that the heartbeat thread acknowledged the current term's leader at `atMs`, which is a promise not to vote.
+ */
 export function heardPulse(core: Core, atMs: number): void {
   if (core.role === 'leader' || atMs <= core.pulseMs || atMs > core.nowMs) return;
   core.pulseMs = atMs;
@@ -91,17 +93,17 @@ export function heardPulse(core: Core, atMs: number): void {
   core.promisedUntilMs = Math.max(core.promisedUntilMs, promisedUntilMs);
 }
 
-/** Follows the leader of this term and puts off elections; the promise starts now. */
+/** Follows the leader of the current term, resets the election timer and renews the promise not to vote. */
 export function heed(core: Core, leader: string): void {
-  invariant(core.role !== 'leader', 'a term has one leader');
+  invariant(core.role !== 'leader', 'a term must have at most one leader');
   core.follow(core.term, leader);
   core.restartElectionTimer();
   core.promisedUntilMs = core.nowMs + core.options.electionTimeoutMs;
 }
 
 /**
- * The entry `prevIndex` of `prevTerm`, which `message` rests on, is not here. Says where the logs can agree at the
- * highest: skips a whole term of ours at a time.
+ * Rejects `message` because the log lacks entry `prevIndex` of `prevTerm`. The reply hints at the highest index at
+ * which the logs can match, skipping an entire local term at a time.
  */
 function refuse(
   core: Core,
@@ -111,7 +113,7 @@ function refuse(
 ): void {
   const { log } = core;
   const agreeIndex = log.lastAtOrBelowTerm(Math.min(prevIndex, log.lastIndex), prevTerm);
-  // what comes before the log is committed: there they agree
+  // Entries before the first index are committed, so the logs match there.
   const hintIndex = Math.max(agreeIndex, log.firstIndex - 1);
   core.durability.send({
     type: 'append-reply',

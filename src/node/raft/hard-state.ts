@@ -1,19 +1,19 @@
 /**
- * Hard state: what a member must remember across a crash besides its log. It counts only once it is
- * on disk: until then no message that depends on it leaves (SPEC R7).
+ * Defines the Raft hard state, which a member must keep across a crash in addition to its log. No message that depends
+ * on it is sent until it is durable (SPEC R7).
  */
 
 export type { Membership } from './membership.ts';
 
-/** Term and vote as of the newest one that this member has seen. */
+/** The latest term that this member has seen, and its vote in that term. */
 export interface HardState {
-  /** The newest term seen; 0 before the first election. Never falls. */
+  /** The latest term seen, or 0 before the first election. Never decreases. */
   readonly term: number;
-  /** Whom this member voted for in `term`; '' means nobody yet. */
+  /** The member that this member voted for in `term`, or '' if it has not voted. */
   readonly vote: string;
   /**
-   * A hint: everything up to here was committed, and durable here, when this was written. It may be
-   * far behind; a member learns the rest from its leader.
+   * The commit hint: all entries up to this index were committed and locally durable when it was written. It may lag
+   * far behind; the member learns the actual commit index from the leader.
    */
   readonly commit: number;
 }

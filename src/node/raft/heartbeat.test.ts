@@ -1,4 +1,4 @@
-/** What a pulse thread hears, and what it has promised, counts like the core's own (SPEC R6). */
+/** Tests that the heartbeat thread's acknowledgments and promises count like those of the Raft core (SPEC R6). */
 import { expect, test } from 'vitest';
 import type { VotePort } from './options.ts';
 import { FREE_BYTES, Solo, TIMEOUT_MS } from './testing/solo.ts';
@@ -6,7 +6,7 @@ import { FREE_BYTES, Solo, TIMEOUT_MS } from './testing/solo.ts';
 const LEASE_MS = 0.8 * TIMEOUT_MS;
 const ASK = { lastIndex: 9, lastTerm: 9 };
 
-/** The cell of a pulse: what it has promised, and the terms in which votes were considered. */
+/** A fake heartbeat thread: its promise not to vote, and the terms in which the core considered a vote. */
 class Cell implements VotePort {
   promisedUntilMs = -Infinity;
   readonly terms: number[] = [];
@@ -25,7 +25,7 @@ function promised(untilMs: number, term = 3): { a: Solo; cell: Cell } {
   return { a, cell };
 }
 
-test('an answered pulse counts for the lease and as contact, from when it was sent', () => {
+test('an acknowledged thread heartbeat counts for the lease and as contact, from its send time', () => {
   const a = new Solo();
   a.lead();
   const startedMs = a.nowMs;
@@ -46,7 +46,7 @@ test('an answered pulse counts for the lease and as contact, from when it was se
   expect(a.raft.role, 'the same answer told again is no contact').toBe('follower');
 });
 
-test('an answered pulse of before the term, of the future, or of who does not vote counts for nothing', () => {
+test('an acknowledgment is ignored if it predates the term, is in the future or is from a non-voter', () => {
   const a = new Solo('ab', { learners: 'c' });
   a.lead();
   const startedMs = a.nowMs;
@@ -65,7 +65,7 @@ test('an answered pulse of before the term, of the future, or of who does not vo
   expect(b.raft.leaseValid(b.nowMs), 'it does not lead').toBe(false);
 });
 
-test('a removed member’s pulse counts for nothing', () => {
+test('a thread heartbeat acknowledged by a removed member is ignored', () => {
   const a = new Solo('abcd');
   a.lead();
   for (const id of 'bcd') a.ack(id);
@@ -78,7 +78,7 @@ test('a removed member’s pulse counts for nothing', () => {
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
 });
 
-test('§3.10 once the target was told to stand no pulse of this term counts', () => {
+test('§3.10 after TimeoutNow is sent, no thread heartbeat of this term counts', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -93,7 +93,7 @@ test('§3.10 once the target was told to stand no pulse of this term counts', ()
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
 });
 
-test('a pulse that was answered puts off the election, and promises, from when it was', () => {
+test('acknowledging a thread heartbeat delays elections and votes, counted from that time', () => {
   const a = new Solo('abc', { term: 3 });
   for (let i = 0; i < 50; i++) {
     a.pass(20);
@@ -109,7 +109,7 @@ test('a pulse that was answered puts off the election, and promises, from when i
   expect(a.raft.term).toBe(4);
 });
 
-test('a pulse of another term, of the future, or of long ago puts off nothing', () => {
+test('a thread heartbeat from another term, the future or long ago does not delay an election', () => {
   const a = new Solo('abc', { term: 3 });
   for (let i = 0; i < 21; i++) {
     a.pass(10);
@@ -121,7 +121,7 @@ test('a pulse of another term, of the future, or of long ago puts off nothing', 
   expect(a.raft.role).toBe('pre-candidate');
 });
 
-test('who asks for pre-votes, or votes, and then learns that its pulse hears a leader follows again', () => {
+test('a pre-candidate becomes a follower when its heartbeat thread acknowledges a leader', () => {
   const a = new Solo('abc', { term: 3 });
   a.pass(2 * TIMEOUT_MS + 10);
   expect(a.raft.role).toBe('pre-candidate');
@@ -131,7 +131,7 @@ test('who asks for pre-votes, or votes, and then learns that its pulse hears a l
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 3]);
 });
 
-test('a vote or pre-vote is refused while the pulse has promised none, and asked in the vote’s term', () => {
+test('votes and pre-votes are ignored during a promise of the heartbeat thread, checked with the requested term', () => {
   const { a, cell } = promised(1);
   a.hear('pre-vote', 'b', { ...ASK, term: 4 });
   a.hear('vote', 'b', { ...ASK, term: 5, handOver: false });
@@ -144,7 +144,7 @@ test('a vote or pre-vote is refused while the pulse has promised none, and asked
   expect(a.take('vote-reply')).toMatchObject([{ term: 5, granted: true }]);
 });
 
-test('the pulse is not disturbed where the core’s own promise is enough', () => {
+test('the heartbeat thread is not consulted while the promise of the core is valid', () => {
   const { a, cell } = promised(0);
   a.hear('heartbeat', 'b', { commit: 0, commitTerm: 0, sentMs: 0 });
   a.hear('vote', 'c', { ...ASK, term: 9, handOver: false });
@@ -153,7 +153,7 @@ test('the pulse is not disturbed where the core’s own promise is enough', () =
   expect(cell.terms).toEqual([]);
 });
 
-test('a member does not stand, nor vote for itself after pre-votes, against its pulse’s promise', () => {
+test('a member neither starts a pre-vote nor votes for itself during a promise of its heartbeat thread', () => {
   const { a, cell } = promised(10 * TIMEOUT_MS);
   a.pass(5 * TIMEOUT_MS);
   expect([a.raft.role, a.take('pre-vote')]).toEqual(['follower', []]);
@@ -165,7 +165,7 @@ test('a member does not stand, nor vote for itself after pre-votes, against its 
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 3]);
 });
 
-test('§3.10 a hand-over passes the pulse’s promise as it passes the core’s', () => {
+test('§3.10 a leadership transfer bypasses the promise of the heartbeat thread, like that of the core', () => {
   const { a } = promised(TIMEOUT_MS);
   a.hear('vote', 'b', { ...ASK, term: 4, handOver: true });
   a.sync();
@@ -175,7 +175,7 @@ test('§3.10 a hand-over passes the pulse’s promise as it passes the core’s'
   expect([b.raft.role, b.raft.term]).toEqual(['candidate', 4]);
 });
 
-test('a leader knows how much free space a majority of the voters has, as they last said', () => {
+test('a leader tracks the free disk space of a majority of the voters from their latest replies', () => {
   const a = new Solo('abc', { learners: 'd', options: { freeBytes: () => 500.5 } });
   expect(a.raft.majorityFreeBytes(), 'on its own').toBe(500);
   a.lead();
@@ -198,7 +198,7 @@ test('a leader knows how much free space a majority of the voters has, as they l
   expect(full.take('heartbeat-reply')).toMatchObject([{ freeBytes: 0 }]);
 });
 
-test('heartbeats are rare while pulses are answered and there is nothing to say', () => {
+test('the core sends few heartbeats while thread heartbeats are acknowledged and followers are up to date', () => {
   const a = new Solo();
   a.lead();
   for (const id of 'bc') a.ack(id);
@@ -212,7 +212,7 @@ test('heartbeats are rare while pulses are answered and there is nothing to say'
     }
     return a.take('heartbeat').length;
   };
-  // two followers, and a heartbeat that was due already
+  // Two followers, plus one heartbeat that was already due.
   expect(heartbeats(10 * TIMEOUT_MS, 'bc')).toBeLessThanOrEqual(2 * 11);
   expect(heartbeats(TIMEOUT_MS, 'b'), 'the core asks who is silent').toBeGreaterThanOrEqual(2 * 3);
   heartbeats(TIMEOUT_MS, 'bc');
