@@ -1,6 +1,7 @@
 /**
- * The objects that a cluster shall have, as actions. A member's StatefulSet is written when it is created, while
- * it has no pod, and at its turn (rollout.ts), never otherwise: a newer operator must restart nobody. Pure.
+ * Plans the actions that create, update and delete a cluster's Kubernetes objects. A member's StatefulSet is written
+ * only when it is created, while it has no pod, and when the rollout reaches it (rollout/rollout.ts). An operator
+ * upgrade therefore restarts no member by itself. Pure.
  */
 import { ownedBy } from '#kube/apply.ts';
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
@@ -33,7 +34,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { leftovers } from './resharding/migration.ts';
 
-/** Everything but certificates and the members' turns. */
+/** Returns the actions for all objects except certificates and rollout updates. */
 export function objectActions(view: ClusterView): readonly Action[] {
   const { context, observed, shards } = view;
   const { certificates } = observed;
@@ -55,7 +56,10 @@ export function objectActions(view: ClusterView): readonly Action[] {
   ];
 }
 
-/** Claims and StatefulSets; none before the cluster has id and key, and none over foreign volumes. */
+/**
+ * Applies claims and StatefulSets, but not before the cluster has its ID and peer CA, and not while another cluster's
+ * claims exist.
+ */
 function memberActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '' || foreignClaims(view).length > 0) return [];
   const actions: Action[] = [];
@@ -71,7 +75,10 @@ function memberActions(view: ClusterView): readonly Action[] {
   return actions;
 }
 
-/** What members had that have left. Their claims stay where those of a deleted cluster do, marked. */
+/**
+ * Deletes the objects of members that have left. With `reclaimPolicy: Retain`, their claims are kept and labeled as
+ * retired.
+ */
 function removals(view: ClusterView): readonly Action[] {
   const { observed, context } = view;
   const isOurs = ownedBy(context.uid);
@@ -118,7 +125,7 @@ function removals(view: ClusterView): readonly Action[] {
   });
 }
 
-/** Claims of members that hold another cluster's data, by their annotation. */
+/** Returns the members' claims whose annotation shows that they hold another cluster's data. */
 export function foreignClaims(view: ClusterView): readonly KubeObject[] {
   return view.members.flatMap((member) => {
     const claim = claimOf(view.observed, member, view.claimGenerations.get(member.name) ?? 1);
@@ -136,7 +143,7 @@ export function desiredSet(view: ClusterView, member: Member): Manifest {
   return memberStatefulSet(view.context, member, inputsOf(view, member));
 }
 
-/** Does the live template come from the same inputs as the desired one? */
+/** Returns true if the live template and the pod were rendered from the desired inputs. */
 export function isCurrent(view: ClusterView, member: Member): boolean {
   const live = liveSet(view, member);
   if (live === undefined) return false;
@@ -146,14 +153,14 @@ export function isCurrent(view: ClusterView, member: Member): boolean {
   return template === wanted && (pod === null || pod.specHash === wanted);
 }
 
-/** Its template was written, and its pod is still that of before. */
+/** Returns true if the member's template is updated but its pod still has the old one. */
 export function isInItsTurn(view: ClusterView, member: Member): boolean {
   const live = liveSet(view, member);
   const pod = view.observed.members.get(member.name)?.pod ?? null;
   return live !== undefined && pod !== null && pod.specHash !== templateHash(live);
 }
 
-/** Its template still names a claim that was left behind. */
+/** Returns true if the member's template still names a retired claim. */
 export function isChangingClaim(view: ClusterView, member: Member): boolean {
   const wanted = wantedClaim(view, member);
   const volumes = listAt(liveSet(view, member), 'spec', 'template', 'spec', 'volumes');
@@ -172,7 +179,7 @@ export function templateHash(set: KubeObject): string {
   return stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash);
 }
 
-/** It has no pod, or shall have none, or somebody gave it more than one. */
+/** A StatefulSet may be written outside a rollout if the cluster is suspended or `replicas` is not 1. */
 function mayWrite(live: KubeObject, suspend: boolean): boolean {
   return suspend || numberAt(live, 'spec', 'replicas') !== 1;
 }
@@ -199,7 +206,7 @@ export function volumeSizeOf({ context, logStorageSize }: ClusterView, { kind }:
   return kind === 'data' ? context.spec.storage.size : logStorageSize;
 }
 
-/** Claims whose volumes are smaller than the spec says and can grow, as far as anybody knows. */
+/** Returns the claims whose volumes are smaller than the spec requires and whose expansion was not rejected. */
 export function growingClaims(view: ClusterView): readonly string[] {
   const { observed, claimGenerations } = view;
   const refused = new Set(observed.obstacles.map(({ object }) => object));
@@ -220,7 +227,7 @@ function desiredClaim(view: ClusterView, member: Member): Manifest {
   const before = live?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '';
   const asked = volumeSizeOf(view, member);
   const has = stringAt(live, 'spec', 'resources', 'requests', 'storage');
-  // A claim never shrinks; accept.ts says so where the spec asks for it.
+  // A claim never shrinks. accept.ts reports a spec that asks for that.
   const size = (parseQuantity(has) ?? 0) > (parseQuantity(asked) ?? 0) ? has : asked;
   const claim = memberClaim(context, {
     member,
@@ -231,7 +238,7 @@ function desiredClaim(view: ClusterView, member: Member): Manifest {
     zone: zones.get(member.name) ?? '',
   });
   if (live === undefined) return claim;
-  // Only what can be changed: the rest of a bound claim is immutable, also when its field went away.
+  // Apply only mutable fields. The rest of a bound claim is immutable, even if its field was removed from the spec.
   const { storageClassName: _, ...spec } = claim['spec'] as Record<string, unknown>;
   const owned = live.metadata.managedFields?.some((entry) =>
     JSON.stringify(entry.fieldsV1 ?? {}).includes('"f:storageClassName"'),

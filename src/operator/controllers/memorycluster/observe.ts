@@ -1,6 +1,6 @@
 /**
- * Gathers an Observed: cached objects, Secrets, zones, users, and what each member says of itself. Reads
- * only. A member that does not answer is a fact like any other.
+ * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
+ * only reads. A member that does not respond is recorded as such and is not an error.
  */
 import { withDefaultPlace } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -58,7 +58,7 @@ export interface ObserveTools {
   readonly couriers: Couriers;
 }
 
-/** Everything about the cluster `object` now. */
+/** Returns the current observed state of the cluster `object`. */
 export async function observe(
   tools: ObserveTools,
   object: KubeObject,
@@ -82,7 +82,8 @@ export async function observe(
   const roster = cluster.ok ? rosterOf(known, cluster.value.spec) : [];
   const names = roster.map((member) => member.name);
   const running = roster.filter((member) => live.has(`StatefulSet/${member.name}`));
-  // Only for a spec that is new: one that waits for long must not have all nodes read again and again.
+  // Refresh the nodes only for a new spec. A spec that is blocked for a long time must not list all nodes in every
+  // reconcile.
   const isUnseen = previous?.observedGeneration !== object.metadata.generation;
   const nodes = await tools.nodes.read(isUnseen && running.length < roster.length);
   const certificates = await tools.certificates.facts(object, cluster, roster, running);
@@ -158,13 +159,15 @@ function podFacts(pod: KubeObject, nodes: ReadonlyMap<string, NodeFacts>): PodFa
   };
 }
 
-/** Is it not true, and not only for the moment in which a volume is being made? */
+/** Returns true if the condition has been False for longer than volume provisioning normally takes. */
 function hasLasted(condition: unknown): boolean {
   const since = Date.parse(stringAt(condition, 'lastTransitionTime'));
   return stringAt(condition, 'status') === 'False' && Date.now() - since >= SETTLED_MS;
 }
 
-/** The records of the shards; a ConfigMap of the name that is not ours, or no record, counts as none. */
+/**
+ * Reads the shards' bootstrap records. Ignores a ConfigMap that this cluster does not own or that contains no record.
+ */
 function recordsOf(
   live: ReadonlyMap<string, KubeObject>,
   cluster: string,
@@ -197,11 +200,11 @@ async function encryptionFacts(
   if (name === '') return null;
   const secret = await world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
   if (secret === null) {
-    return { problem: 'SecretNotFound', message: `there is no Secret ${name}` };
+    return { problem: 'SecretNotFound', message: `Secret ${name} not found` };
   }
   const bytes = secretBytes(secret, ENCRYPTION_KEY);
   const wrong =
-    bytes === null ? 'it is not there' : encryptionKeyProblem(new TextDecoder().decode(bytes));
+    bytes === null ? 'the key is missing' : encryptionKeyProblem(new TextDecoder().decode(bytes));
   if (wrong === null) return { problem: null, message: '' };
-  return { problem: 'SecretInvalid', message: `${ENCRYPTION_KEY} of the Secret ${name}: ${wrong}` };
+  return { problem: 'SecretInvalid', message: `Secret ${name}, key ${ENCRYPTION_KEY}: ${wrong}` };
 }

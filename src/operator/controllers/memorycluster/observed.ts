@@ -1,6 +1,6 @@
 /**
- * Everything that is known of a MemoryCluster at one moment, as plain values: what plan() decides from.
- * observe.ts gathers it.
+ * Defines the observed state of a MemoryCluster at one moment, as plain values. observe.ts collects this state, and
+ * plan() decides from it.
  */
 import type { BackupPlace } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
@@ -12,135 +12,140 @@ import type { BootstrapRecord, MemberStatus, Settings } from '#admin-client/wire
 import type { NodeTypes } from '#operator/resources/memory.ts';
 import type { AclFacts } from '#operator/topology/settings.ts';
 
-/** What the operator itself was started with. */
+/** The operator's startup configuration. */
 export interface OperatorConfig {
-  /** The image that new clusters are pinned to, and that others follow to. */
+  /** The image that new clusters are pinned to and that existing clusters upgrade to. */
   readonly image: string;
-  /** That of the operator, and so of the image. */
+  /** The version of the operator, and therefore of the image. */
   readonly version: string;
   readonly clusterDomain: string;
-  /** '' when the operator does not run inside this Kubernetes. */
+  /** The operator's namespace; '' if it runs outside this Kubernetes cluster. */
   readonly namespace: string;
   readonly nodeTypes: NodeTypes;
-  /** What members run as; null: as Kubernetes has them run. */
+  /** The user ID that members run as; null lets Kubernetes assign it. */
   readonly userId: number | null;
-  /** How long a volume waits for its node that has left Kubernetes: one that is only restarted is back by then. */
+  /**
+   * How long to wait for a deleted node before replacing its volume. A node that only restarts is back within this
+   * time.
+   */
   readonly goneNodeMs: number;
-  /** For clusters that name no place; null: they have none. */
+  /** The default backup location, for clusters that set none; null if there is no default. */
   readonly backups: BackupPlace | null;
   /** True if the chart installed the admission policy that enforces `deletionProtection`. */
   readonly hasAdmissionPolicy: boolean;
 }
 
-/** A certificate as it is in its Secret. */
+/** The state of a certificate in its Secret. */
 export interface CertificateFacts {
-  /** null: it can stay. */
+  /** Why the certificate must be issued again; null if it is still good. */
   readonly renew: 'Missing' | 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer' | null;
-  /** RFC 3339; null when there is none. */
+  /** RFC 3339; null if there is no certificate. */
   readonly notAfter: string | null;
 }
 
-/** The cluster's CAs and leaves. Keys stay in observe.ts and act.ts. */
+/** The cluster's CAs and leaf certificates. Private keys are never passed to plan(). */
 export interface Certificates {
-  /** null: not made yet. */
+  /** null if not created yet. */
   readonly peerCa: { readonly clusterId: string } | null;
   readonly clientCa: {
     readonly certificate: string;
-    /** uids of the claims that keep it when the cluster is deleted. */
+    /** UIDs of the claims that own the CA's Secret and keep it after the cluster is deleted. */
     readonly keptBy: readonly string[];
   } | null;
   readonly serving: CertificateFacts;
-  /** By member. */
+  /** By member name. */
   readonly peers: ReadonlyMap<string, CertificateFacts>;
-  /** The one that clients see, whoever signed it; null without TLS and while there is none. */
+  /** The certificate that is presented to clients, from any issuer; null without TLS or while there is none. */
   readonly shown: {
-    /** Is it good for the members' Services, too? */
+    /** True if the certificate is also valid for the members' Services. */
     readonly namesMembers: boolean;
     /** RFC 3339. */
     readonly notAfter: string;
   } | null;
-  /** The user's own Secret for clients; null when none is named. */
+  /** The user-supplied Secret of `tls.secretName`; null if the field is not set. */
   readonly given: {
     readonly problem: 'SecretNotFound' | 'SecretInvalid' | null;
     readonly ca: string;
   } | null;
 }
 
-/** A pod as it matters here. */
+/** The properties of a pod that planning needs. */
 export interface PodFacts {
   readonly name: string;
   readonly uid: string;
   readonly ip: string;
   readonly ready: boolean;
-  /** RFC 3339, since when `ready` is what it is; '' when unknown. */
+  /** When `ready` last changed (RFC 3339); '' if unknown. */
   readonly readySince: string;
   readonly deleting: boolean;
   readonly specHash: string;
-  /** The name of the one that it mounts. */
+  /** The name of the claim that the pod mounts. */
   readonly claim: string;
   readonly roleLabel: string;
-  /** '' when its node is unknown or has no zone. */
+  /** '' if the pod's node is unknown or has no zone. */
   readonly zone: string;
-  /** Why it is not scheduled, when that has lasted; '' when it is or nobody knows. */
+  /** Why the pod has stayed unscheduled; '' if it is scheduled or the reason is not known yet. */
   readonly unschedulable: string;
-  /** RFC 3339, since when it waits for a node; '' when it has one. */
+  /** Since when the pod has waited for a node (RFC 3339); '' if it has one. */
   readonly unscheduledSince: string;
 }
 
 export interface MemberFacts {
   readonly name: string;
   readonly pod: PodFacts | null;
-  /** null: could not be asked; `error` says why. */
+  /** null if the member could not be queried; `error` has the reason. */
   readonly status: MemberStatus | null;
   readonly error: string;
-  /** Does it have our latest peer hints? (In memory only: told again after an operator restart.) */
+  /**
+   * Identifies the peer hints last sent to the member. Kept only in memory, so a restarted operator sends them again.
+   */
   readonly peersHash: string;
 }
 
-/** The Secret of `storage.encryption`; null when none is named. */
+/** The state of the Secret of `storage.encryption`; null if none is set. */
 export type EncryptionFacts = {
   readonly problem: 'SecretNotFound' | 'SecretInvalid' | null;
-  /** Without what is in it. */
+  /** Never includes the Secret's content. */
   readonly message: string;
 } | null;
 
-/** Of a cluster whose spec names a backup to begin with. */
+/** The restore state of a cluster whose spec names a backup to restore. */
 export interface RestoreFacts {
-  /** null: it cannot be had (yet). */
+  /** The backup to restore; null if it is not available. */
   readonly origin: { readonly backups: BackupPlace; readonly manifest: string } | null;
-  /** Why there is no origin. */
+  /** Why `origin` is null. */
   readonly problem: string;
   readonly courier: CourierSight;
-  /** Is there anything of a courier to clear up? */
+  /** True if objects of a backup job remain to be deleted. */
   readonly hasCourier: boolean;
 }
 
-/** A Snapshot of the cluster, or one of the name of its last. */
+/** A Snapshot of the cluster, or the Snapshot that `finalSnapshotName` names. */
 export interface SnapshotFacts {
   readonly name: string;
   readonly uid: string;
   readonly source: 'manual' | 'automated' | 'final';
-  /** Whose it is, when the operator has made it; else ''. */
+  /** The cluster's ID if the operator created the Snapshot; otherwise ''. */
   readonly clusterId: string;
   /** The UID of the MemoryCluster that it was created for, if the operator recorded that. */
   readonly clusterUid?: string | undefined;
   readonly phase: string;
   /** RFC 3339. */
   readonly createdAt: string;
-  /** RFC 3339; '' before. */
+  /** RFC 3339; '' until the Snapshot is complete. */
   readonly completedAt: string;
-  /** Of its condition Ready. */
+  /** The reason of its Ready condition. */
   readonly reason: string;
   readonly message: string;
-  /** The Snapshot that it is a copy of; '' when it is none. */
+  /** The Snapshot that this one is a copy of; '' if it is not a copy. */
   readonly copyOf: string;
-  /** Is it known how far its courier is? That begins when all shards are cut. */
+  /** True once the backup job reports progress, which it does after it has captured every shard. */
   readonly isCut: boolean;
-  /** Is it to be read back? */
+  /** True if verification is requested. */
   readonly verify: boolean;
-  /** RFC 3339; '' when it was not read back, or not found whole. */
+  /** RFC 3339; '' if the backup was not verified or failed verification. */
   readonly verifiedAt: string;
-  /** Of its condition Verified. */
+  /** The reason and message of its Verified condition. */
   readonly verdict: { readonly reason: string; readonly message: string };
 }
 
@@ -148,40 +153,40 @@ export interface Observed {
   readonly operator: OperatorConfig;
   readonly object: KubeObject;
   readonly cluster: Parsed<MemoryCluster>;
-  /** The status that the object carries; undefined at first. */
+  /** The object's current status; undefined before the first one is written. */
   readonly previous: MemoryClusterStatus | undefined;
-  /** Cached objects of the cluster's names, by `Kind/name`. */
+  /** The cached objects that have the cluster's label, by `Kind/name`. */
   readonly live: ReadonlyMap<string, KubeObject>;
   readonly certificates: Certificates;
   readonly encryption: EncryptionFacts;
-  /** null: a new cluster begins empty. */
+  /** null if the spec names no backup to restore. */
   readonly restore: RestoreFacts | null;
   readonly snapshots: readonly SnapshotFacts[];
   /** Bootstrap records by shard. */
   readonly records: ReadonlyMap<string, BootstrapRecord>;
-  /** Names of those among them that are about to be taken away, whatever the spec says by now. */
+  /** Shards in `records` that are committed to removal, even if the spec has changed since. */
   readonly retiring: ReadonlySet<string>;
-  /** Those of shards that were taken away. */
+  /** Bootstrap records of removed shards. */
   readonly retired: ReadonlyMap<string, BootstrapRecord>;
-  /** Records were given back to volumes of before. */
+  /** True if the bootstrap records were recreated from adopted volumes. */
   readonly isAdopted: boolean;
   readonly members: ReadonlyMap<string, MemberFacts>;
-  /** The zone of each node; none when nodes may not be read. */
+  /** The zone of each node; empty if the operator may not read nodes. */
   readonly nodes: ReadonlyMap<string, string>;
   /** Zones of the nodes on which members may run. */
   readonly zones: readonly string[];
   readonly acl: AclFacts;
-  /** The settings last decided, from their Secret; null before the first. */
+  /** The most recently stored settings, from their Secret; null before the first. */
   readonly settings: Settings | null;
-  /** Of the first members that do not run. */
+  /** Pod failures of the first few members that are not running. */
   readonly troubles: readonly Trouble[];
-  /** Is no other cluster of this operator unhealthy or on its way to another image? */
+  /** True if no other cluster of this operator is unhealthy or updating. */
   readonly othersCalm: boolean;
-  /** What act() could not write. */
+  /** The objects that act() could not write. */
   readonly obstacles: readonly Obstacle[];
 }
 
-/** Why a member does not run, in Kubernetes' words. */
+/** Why a member is not running, as Kubernetes reports it. */
 export interface Trouble {
   readonly member: string;
   readonly reason: 'ImageUnavailable' | 'ContainerFailing' | 'PodRefused' | 'VolumeUnavailable';
@@ -193,6 +198,6 @@ export interface Obstacle {
   readonly reason: 'NameTaken' | 'Refused';
   /** As `Kind/name`. */
   readonly object: string;
-  /** In the words of whoever refused. */
+  /** The error message of the rejection. */
   readonly message: string;
 }

@@ -23,7 +23,7 @@ const MAKING: SnapshotFacts = {
   verdict: { reason: 'NotAsked', message: '' },
 };
 
-/** Two shards, of which the first has 1808 slots too many, and was told so or not. */
+/** Returns two shards, of which the first has 1808 slots too many and reports `slotsToGo` slots left to migrate. */
 function uneven(slotsToGo: number): Observed {
   const spec = { numShards: 2, numReplicasPerShard: 0 };
   const records = plan(running({ spec }), NOW).actions.filter(({ type }) => type === 'create');
@@ -45,7 +45,7 @@ function told(observed: Observed, snapshots: readonly SnapshotFacts[]) {
   return { goals, words: status.conditions.find(({ type }) => type === 'Reconciling')?.message };
 }
 
-test('slots rest while a backup is being cut, and only then', () => {
+test('slot migration pauses only while a backup is capturing the shards', () => {
   const first = 'shop-0001-001';
   const moving = {
     goals: [[first, [{ shard: '0002', slots: [[8192, 9999]] }]]],

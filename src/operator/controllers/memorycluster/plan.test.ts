@@ -18,7 +18,7 @@ function condition(status: MemoryClusterStatus, type: string) {
   return status.conditions.find((candidate) => candidate.type === type);
 }
 
-test('a new cluster gets its CAs and settings first; no claim and no pod before it has an id', () => {
+test('a new cluster gets its CAs and settings first, and no claim or pod before it has an ID', () => {
   const result = plan(created(), NOW);
   expect(inShort(result)).toEqual([
     'make-ca peer',
@@ -37,13 +37,13 @@ test('a new cluster gets its CAs and settings first; no claim and no pod before 
   expect(result.status.effective).toMatchObject({ image: 'holdfast:1', zoneSpread: 'Required' });
 });
 
-test('when every member answers, the record is created; nobody is told anything before', () => {
+test('the bootstrap record is created when every member responds, before any member is bootstrapped', () => {
   expect(news(plan(running(), NOW)).filter((line) => !line.startsWith('put-peers'))).toEqual([
     'create ConfigMap shop-0001-identity',
   ]);
 });
 
-test('a member that does not answer delays the record', () => {
+test('a member that does not respond delays the bootstrap record', () => {
   const base = running();
   const facts = changed(base, 'shop-0001-l01', {});
   const result = plan(withMember(base, { ...facts, status: null }), NOW);
@@ -52,7 +52,7 @@ test('a member that does not answer delays the record', () => {
   expect(condition(result.status, 'MembersReachable')?.message).toContain('shop-0001-l01');
 });
 
-test('a disk that ever belonged to a shard forbids the record: ForeignVolume, Stalled, an Event', () => {
+test('a disk that ever belonged to a shard blocks the bootstrap record, with ForeignVolume, Stalled and an Event', () => {
   const base = running();
   const disk = { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 1 };
   const result = plan(withMember(base, changed(base, 'shop-0001-002', { disk })), NOW);
@@ -65,7 +65,7 @@ test('a disk that ever belonged to a shard forbids the record: ForeignVolume, St
   expect(result.events.map(({ reason }) => reason)).toContain('ForeignVolume');
 });
 
-test('with a record, members that it names are given it, also after a crash in the middle', () => {
+test('the bootstrap record is sent to the members that it names, even after a crash midway', () => {
   const whole = serving();
   const base = running();
   const half = withMember({ ...base, records: whole.records }, changed(whole, 'shop-0001-002', {}));
@@ -85,7 +85,7 @@ test('an empty disk that the record does not name is not bootstrapped', () => {
   expect(result.status.shards[0].state).toBe('degraded');
 });
 
-test('a settled cluster plans nothing new, and the same status twice', () => {
+test('a stable cluster plans no changes and returns the same status twice', () => {
   const observed = serving();
   const first = plan(observed, NOW);
   expect(news(first)).toEqual([]);
@@ -95,7 +95,7 @@ test('a settled cluster plans nothing new, and the same status twice', () => {
   expect(first.requeueAfterMs).toBeGreaterThanOrEqual(2000);
 });
 
-test('status of a settled cluster', () => {
+test('status of a stable cluster', () => {
   const { status } = plan(serving(), NOW);
   expect(status).toMatchObject({
     phase: 'available',
@@ -132,7 +132,7 @@ test('status of a settled cluster', () => {
   ]);
 });
 
-test('a certificate of the user that has ended is told of; members go on with it', () => {
+test('an expired user-supplied certificate is reported in TLSReady', () => {
   const base = serving({ spec: { tls: { secretName: 'ours' } } });
   const judged = (notAfter: string) => {
     const shown = { namesMembers: true, notAfter };
@@ -147,7 +147,7 @@ test('a certificate of the user that has ended is told of; members go on with it
   });
 });
 
-test('new users are stored first and only then told to the primary', () => {
+test('new users are stored before they are sent to the primary', () => {
   const base = serving();
   const setting = {
     name: 'app-user',
@@ -191,7 +191,7 @@ test('a missing ACL keeps the users applied last and never falls back to open ac
   expect(store.settings.users).toMatchObject([{ name: 'default', on: false, noPassword: false }]);
 });
 
-test('a user that a member leaves out is told with the rule that it does not know', () => {
+test('a user that a member rejects is reported with the unknown rule', () => {
   const base = serving();
   const [[name, member]] = [...base.members];
   const message = "user app: Error in access string modifier '-newer': Unknown command";
@@ -205,12 +205,12 @@ test('a user that a member leaves out is told with the rule that it does not kno
   });
 });
 
-test('lost settings start above what the members report', () => {
+test('after the settings Secret is lost, the revision continues above the one that members report', () => {
   const result = plan({ ...serving({}, 7), settings: null }, NOW);
   expect(news(result)).toContain('store-settings 8');
 });
 
-test('another primary: the role moves on the pods, status says why, an Event tells', () => {
+test("a new primary updates the pods' role labels and lastFailover, and records an Event", () => {
   const base = serving();
   const old = changed(base, 'shop-0001-001', {});
   const lost = withMember(base, {
@@ -233,7 +233,7 @@ test('another primary: the role moves on the pods, status says why, an Event tel
   expect(result.events.map(({ reason }) => reason)).toContain('PrimaryChanged');
 });
 
-test('a lost majority: not Ready, Stalled, and nothing is restarted for it', () => {
+test('a lost majority sets Ready to False and Stalled to True, and restarts nothing', () => {
   let lost = serving();
   for (const name of ['shop-0001-001', 'shop-0001-l01']) {
     lost = withMember(lost, { ...changed(lost, name, {}), status: null });
@@ -251,7 +251,7 @@ test('a lost majority: not Ready, Stalled, and nothing is restarted for it', () 
   expect(again.status).toEqual(result.status);
 });
 
-test('more memory restarts the log member never, replicas first, the primary after a hand-over', () => {
+test('more memory restarts replicas first, then the primary after a switchover, and never the log member', () => {
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const base = serving();
   const asked = { ...base, ...pick(serving({ spec, generation: 2 })) };
@@ -273,7 +273,7 @@ test('more memory restarts the log member never, replicas first, the primary aft
   expect(early.status.pendingUpdates?.waitingFor).toBe('NamesKnown');
 });
 
-test('nobody waits for the names of a member whose address stays', () => {
+test('a switchover does not wait for DNS if the target advertises its Service', () => {
   const spec = { resources: { limits: { memory: '1Gi' } } };
   const base = serving();
   const asked = { ...base, ...pick(serving({ spec, generation: 2 })) };
@@ -329,18 +329,21 @@ test.each([
   ['snapshotWindow', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
   ['nodeType', { nodeType: 'db.x9.huge' }, 'NodeTypeUnknown'],
   ['limits.memory', { resources: { limits: { memory: '64Mi' } } }, 'MemoryTooSmall'],
-])('a refused %s stays as it was, is said, and does not stop repairs', (field, spec, reason) => {
-  const base = serving();
-  const { cluster, object } = created({ spec, generation: 2 });
-  const live = new Map(base.live);
-  live.delete('StatefulSet/shop-0001-002');
-  const result = plan({ ...base, cluster, object, live }, NOW);
-  const accepted = condition(result.status, 'Accepted');
-  expect(accepted).toMatchObject({ status: 'False', reason, observedGeneration: 2 });
-  expect(accepted?.message).toContain(field);
-  expect(result.status.effective?.numShards).toBe(1);
-  expect(news(result)).toContain('apply StatefulSet shop-0001-002');
-});
+])(
+  'a rejected %s keeps its previous value, is reported, and does not block repairs',
+  (field, spec, reason) => {
+    const base = serving();
+    const { cluster, object } = created({ spec, generation: 2 });
+    const live = new Map(base.live);
+    live.delete('StatefulSet/shop-0001-002');
+    const result = plan({ ...base, cluster, object, live }, NOW);
+    const accepted = condition(result.status, 'Accepted');
+    expect(accepted).toMatchObject({ status: 'False', reason, observedGeneration: 2 });
+    expect(accepted?.message).toContain(field);
+    expect(result.status.effective?.numShards).toBe(1);
+    expect(news(result)).toContain('apply StatefulSet shop-0001-002');
+  },
+);
 
 test('paused: the operator only observes', () => {
   const result = plan({ ...created({ spec: { paused: true } }) }, NOW);
@@ -348,7 +351,7 @@ test('paused: the operator only observes', () => {
   expect(condition(result.status, 'Paused')?.status).toBe('True');
 });
 
-test('suspended: StatefulSets go to no replicas, whatever their template', () => {
+test('suspended: StatefulSets are scaled to zero, regardless of their template', () => {
   const base = serving();
   const { cluster, object } = created({ spec: { suspend: true }, generation: 2 });
   const result = plan({ ...base, cluster, object }, NOW);
@@ -361,7 +364,7 @@ test('suspended: StatefulSets go to no replicas, whatever their template', () =>
   expect(result.status.phase).toBe('unavailable');
 });
 
-test('the annotation failover has the primary hand over, once for each token', () => {
+test('the failover annotation causes one switchover for each token', () => {
   const annotations = { 'holdfast.dev/failover': '0001@42' };
   const base = serving({ annotations });
   expect(news(plan(base, NOW))).toEqual(['hand-over shop-0001-001']);
@@ -370,7 +373,7 @@ test('the annotation failover has the primary hand over, once for each token', (
   expect(news(plan({ ...base, previous }, NOW))).toEqual([]);
 });
 
-test('a spec that breaks the schema is refused, the rest of the status stays', () => {
+test('a spec that violates the schema is rejected, and the rest of the status is kept', () => {
   const base = serving();
   const { cluster, object } = created({ spec: { numShards: 0 }, generation: 2 });
   const result = plan({ ...base, cluster, object }, NOW);
@@ -382,7 +385,7 @@ test('a spec that breaks the schema is refused, the rest of the status stays', (
   expect(result.status.shards).toEqual(base.previous?.shards);
 });
 
-test('a name that is taken: Stalled until it is free', () => {
+test('an object name that is already in use sets Stalled', () => {
   const taken = { reason: 'NameTaken', message: 'Service shop exists' } as const;
   const obstacles = [{ object: 'Service/shop', ...taken }];
   const result = plan({ ...running(), obstacles }, NOW);

@@ -1,7 +1,7 @@
 /**
- * What to do for a MemoryCluster, what to say about it, and when to look again: decided from what was observed
- * and the time, by nothing else. Level-driven: the same observation gives the same plan, and every action
- * may be repeated.
+ * Plans one reconcile of a MemoryCluster: the actions, the status, the Events and the requeue delay. The plan depends
+ * only on the observed state and the time. It is level-triggered: the same state gives the same plan, and every action
+ * is idempotent.
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
@@ -31,24 +31,24 @@ import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, standingOf } from './rollout/upgrade.ts';
 
 export interface Plan {
-  /** In phases, see {@link phaseOf}. */
+  /** Sorted by phase; see {@link phaseOf}. */
   readonly actions: readonly Action[];
   readonly status: MemoryClusterStatus;
   readonly events: readonly EventInput[];
-  /** null: the spec cannot be read, and there is nothing to act on. */
+  /** null if the spec cannot be parsed, in which case there are no actions. */
   readonly context: ClusterContext | null;
-  /** When to look again though nothing has changed in Kubernetes: members are not watched. */
+  /** Delay until the next reconcile if nothing changes in Kubernetes. Members are polled, not watched. */
   readonly requeueAfterMs: number;
-  /** What `metadata.finalizers` shall be; null: what they are. */
+  /** The new value of `metadata.finalizers`; null if unchanged. */
   readonly finalizers: readonly string[] | null;
-  /** For the plans of the other clusters. */
+  /** This cluster's state, which the upgrade plans of other clusters depend on. */
   readonly standing: Standing;
 }
 
-/** While something is under way. */
+/** Requeue delay while a change is in progress. */
 const BUSY_MS = 500;
 const LEAST_IDLE_MS = 2000;
-/** Asking a large cluster costs more. */
+/** The idle delay grows with the number of members, because polling a large cluster costs more. */
 const IDLE_PER_MEMBER_MS = 100;
 const ASLEEP_MS = 30_000;
 
@@ -82,14 +82,14 @@ export function plan(observed: Observed, now: string): Plan {
   const follows = upgrade.image !== view.intent.image;
   const events = [...tell(observed, status), ...rollout.events];
   if (follows) {
-    const note = `members follow the operator to the image ${upgrade.image}, one by one`;
+    const note = `upgrading members one at a time to the operator's image ${upgrade.image}`;
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
   }
   const { context } = view;
   const deleting = observed.object.metadata.deletionTimestamp !== undefined && heldBy === null;
   if (deleting || context.spec.paused || view.intent.waits) {
     const events = tell(observed, status);
-    // What the spec waits for may be a Secret, which nobody watches.
+    // The spec may be waiting for a Secret, and Secrets are not watched.
     const requeueAfterMs = view.intent.waits || heldBy === 'snapshot' ? LEAST_IDLE_MS : ASLEEP_MS;
     const { actions } = deletion;
     return { actions, status, events, context, requeueAfterMs, finalizers, standing };
@@ -122,7 +122,8 @@ function certificateActions(view: ClusterView): readonly Action[] {
   const { observed, context } = view;
   const { certificates } = observed;
   const { spec } = context;
-  // Whose volumes are in the way, a person says; with them comes the id, and the CA that clients know.
+  // Another cluster's volumes exist. Create no CA until the user adopts or deletes them, because adoption reuses their
+  // cluster ID and client CA.
   if (view.clusterId === '' && foreignClaims(view).length > 0) return [];
   const actions: Action[] = [];
   if (view.clusterId === '') {
@@ -149,7 +150,10 @@ function certificateActions(view: ClusterView): readonly Action[] {
   return actions;
 }
 
-/** The claims of one shard's data, where they outlive the cluster: enough, and few in any cluster. */
+/**
+ * Returns the claims that keep the client CA after the cluster is deleted. The first shard's data claims are enough,
+ * and their number is small.
+ */
 function keepersOfCa({ observed, members, claimGenerations, context }: ClusterView) {
   if (context.spec.storage.reclaimPolicy === 'Delete') return [];
   const [first] = members;
@@ -168,19 +172,19 @@ function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
     ({ type, status, reason }) =>
       (type !== 'Reconciling' && type !== 'MembersReachable') ||
       status !== holds(type) ||
-      // which may take hours, and claims are watched
+      // Volume expansion may take hours, and claims are watched.
       reason === 'GrowingVolumes',
   );
   const healthy = status.shards.every(({ state }) => state === 'available');
   return calm && healthy ? idleMs : BUSY_MS;
 }
 
-/** The status in which the condition `type` asks for attention. */
+/** Returns the status value in which the condition `type` needs attention. */
 function holds(type: string): string {
   return type === 'Reconciling' ? 'True' : 'False';
 }
 
-/** Conditions whose changes are worth an Event, with the status that is good news. */
+/** Conditions whose changes are recorded as Events, each with its healthy status. */
 const TOLD: Readonly<Record<string, 'True' | 'False'>> = {
   Accepted: 'True',
   Ready: 'True',
@@ -195,7 +199,7 @@ const TOLD: Readonly<Record<string, 'True' | 'False'>> = {
   ProtectionIncomplete: 'False',
 };
 
-/** Reasons that are a step on the way, not news. */
+/** Reasons that mark a normal intermediate state and cause no Event. */
 const QUIET: ReadonlySet<string> = new Set([
   'Creating',
   'Bootstrapping',
@@ -218,7 +222,7 @@ function tell(observed: Observed, status: MemoryClusterStatus): readonly EventIn
   events.push(...reshardingEvents(observed.previous, status));
   const notBefore = status.pendingUpdates?.notBefore;
   if (notBefore !== undefined && notBefore !== observed.previous?.pendingUpdates?.notBefore) {
-    const note = `restarts wait for the maintenance window at ${notBefore}, or for holdfast.dev/apply-now`;
+    const note = `restarts are deferred until the maintenance window at ${notBefore}; set the annotation holdfast.dev/apply-now to start them now`;
     events.push({ type: 'Normal', reason: 'ChangeWaits', action: 'Rollout', note });
   }
   for (const shard of status.shards) {
@@ -233,14 +237,14 @@ function tell(observed: Observed, status: MemoryClusterStatus): readonly EventIn
       shard.primary !== undefined &&
       was.primary !== shard.primary
     ) {
-      const note = `shard ${shard.name}: ${shard.primary} is primary, it was ${was.primary}`;
+      const note = `shard ${shard.name}: the primary changed from ${was.primary} to ${shard.primary}`;
       events.push({ type: 'Normal', reason: 'PrimaryChanged', action: 'Observe', note });
     }
   }
   return events;
 }
 
-/** Members that were not there at the beginning, or not with this disk, and that have their vote since now. */
+/** Returns Events for added or replaced members that have just become voters. */
 function replacements(
   observed: Observed,
   shard: ShardStatus,
@@ -252,8 +256,8 @@ function replacements(
     const voted = before === undefined || (before.memberId === memberId && before.voter);
     if (!voter || voted || first.some((known) => known.memberId === memberId)) return [];
     const isOld = first.some((known) => known.name === name);
-    const what = isOld ? 'has a new disk and is a new member' : 'is a new member';
-    const note = `${name} ${what}, ${memberId}: it has the log and votes`;
+    const what = isOld ? 'rejoined with a new disk' : 'joined its shard';
+    const note = `${name} ${what} and is now a voter with member ID ${memberId}`;
     const reason = isOld ? 'MemberReplaced' : 'MemberAdded';
     return [{ type: 'Normal', reason, action: 'Replace', note }];
   });
@@ -273,7 +277,7 @@ function eventOf(condition: ConditionValue, before: ConditionValue | undefined):
   const good = TOLD[type];
   if (good === undefined || QUIET.has(reason)) return null;
   if (before?.status === status && before.reason === reason) return null;
-  // A condition that is good from the start is no news; Ready is.
+  // A condition that is healthy from the start causes no Event, except for Ready.
   if (status === good && before === undefined && type !== 'Ready') return null;
   const recovered = status === good;
   return {

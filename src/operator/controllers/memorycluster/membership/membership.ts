@@ -1,6 +1,6 @@
 /**
- * Members that come back with an empty disk take their old place, new ones come and others go: the next step of each
- * shard as an action. What the step is, `#operator/topology/membership.ts` decides, the same as in local mode. Pure.
+ * Turns each shard's next membership step (replacing a lost disk, adding a member or removing one) into an action.
+ * `#operator/topology/membership.ts` chooses the step, for both the operator and local mode. Pure.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
@@ -12,7 +12,7 @@ import { isNew } from './addresses.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
 /**
- * One step for each shard that has one.
+ * Returns at most one action for each shard.
  *
  * @param now RFC 3339
  */
@@ -36,25 +36,26 @@ export function membershipActions(view: ClusterView, now: string): readonly Acti
   });
 }
 
-/** One Event for each member whose damaged data is set aside in this reconcile. */
+/** Returns an Event for each member whose damaged data is archived in this reconcile. */
 export function rebuildEvents(view: ClusterView): readonly EventInput[] {
   return view.shards.flatMap(({ membership: step, members }): EventInput[] => {
     if (step?.step !== 'set-aside' || step.reason !== 'damaged') return [];
     const { member, memberId } = step;
     const code = members.find(({ name }) => name === member)?.status?.damage?.code ?? '';
-    const note = `${member} has damaged data (${code}): it is kept in removed-${memberId} on its volume, and the member is rebuilt from the others`;
+    const note = `${member} has damaged data (${code}) and is rebuilt from the other members; the data is kept in removed-${memberId} on its volume`;
     return [
       { type: 'Warning', reason: 'DataDamaged', action: 'Replace', note, occasion: memberId },
     ];
   });
 }
 
-/** With two voters none may go, so a shard is protected as if it had three. */
+/** A shard with two voters cannot lose either, so its disruption budget is computed as if it had three. */
 export const LEAST_VOTERS = 3;
 
 /**
- * Pods that a drain must leave alone all but one: raised before a promotion, lowered when a member that was removed is
- * gone. Who has no vote is never ready, so its pod counts for nothing; who was removed may still be.
+ * Returns the number of pods that the disruption budget counts; a drain may evict only one of them. The number rises
+ * before a promotion and falls when a removed member's pod is gone. A learner's pod is never ready and does not count,
+ * but a removed member's pod may still be ready.
  */
 export function votersToProtect({
   members,
@@ -67,34 +68,36 @@ export function votersToProtect({
   return Math.max(LEAST_VOTERS, voters.length + promoting + departed.length);
 }
 
-/** What is being done about the members of the shard, in words; null when nothing is. */
+/** Describes the shard's membership change in progress; null if there is none. */
 export function replacing(shard: ShardView): string | null {
   const { membership, newcomers, departed } = shard;
   const step = membership === null ? null : describe(membership, shard);
   if (step !== null || !isReshaping(shard)) return step;
-  if (newcomers.length > 0) return `${andMore(newcomers)} is being made`;
-  return departed.length > 0 ? `${andMore(departed)} has left and is taken away` : null;
+  if (newcomers.length > 0) return `${andMore(newcomers)} is being created`;
+  return departed.length > 0
+    ? `${andMore(departed)} has left its shard and is being deleted`
+    : null;
 }
 
 function describe(step: MembershipStep, { members, newcomers }: ShardView): string | null {
   switch (step.step) {
     case 'join':
-      return `${step.member} has an empty disk and joins`;
+      return `${step.member} is joining with an empty disk`;
     case 'set-aside':
-      if (step.reason === 'damaged') return `${step.member} has damaged data and is rebuilt`;
+      if (step.reason === 'damaged') return `${step.member} has damaged data and is being rebuilt`;
       return step.reason === 'removed'
-        ? `the disk of ${step.member} was removed from its shard; it starts anew`
-        : `the disk of ${step.member} has not got what it acknowledged; it starts anew`;
+        ? `the disk of ${step.member} was removed from its shard; the member is being rebuilt`
+        : `the disk of ${step.member} lost acknowledged log entries; the member is being rebuilt`;
     case 'change': {
       const name = step.member || step.memberId;
       const isLeaving = members.some((member) => member.name === name && member.leaving === true);
-      if (isLeaving) return `${name} leaves its shard`;
+      if (isLeaving) return `${name} is leaving its shard`;
       return newcomers.includes(name) && step.change === 'add-learner'
-        ? `${name} is new and gets the log`
+        ? `${name} is new and is receiving the log`
         : CHANGES[step.change](name);
     }
     case 'hand-over':
-      return `${step.leader} leaves its shard, and hands over to ${step.member} before`;
+      return `${step.leader} is switching over to ${step.member} before it leaves its shard`;
     case 'wait':
       return step.why;
     case 'settled':
@@ -106,7 +109,7 @@ function describe(step: MembershipStep, { members, newcomers }: ShardView): stri
 }
 
 const CHANGES = {
-  'add-learner': (member: string) => `${member} has a new disk and gets the log`,
-  promote: (member: string) => `${member} has the log and gets its vote`,
-  remove: (member: string) => `${member} votes; its old disk is taken out`,
+  'add-learner': (member: string) => `${member} has a new disk and is receiving the log`,
+  promote: (member: string) => `${member} has caught up and is being promoted to voter`,
+  remove: (member: string) => `${member} is a voter; its old member ID is being removed`,
 } as const;

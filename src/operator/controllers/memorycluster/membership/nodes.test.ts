@@ -1,4 +1,4 @@
-/** Nodes as the API server has them, read page by page. */
+/** Tests reading Kubernetes nodes from the API server, page by page. */
 import { expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
@@ -6,7 +6,7 @@ import { NodeReader } from './nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 
-test('of a node its zone, labels, taints and cordon are known; without permission nothing is', async () => {
+test("reads each node's zone, labels, taints and cordon, and returns no nodes without permission", async () => {
   const server = new FakeApiServer();
   await server.start();
   const client = new KubeClient({ config: server.config() });

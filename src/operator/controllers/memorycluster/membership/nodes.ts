@@ -1,6 +1,6 @@
 /**
- * The nodes, by name, as far as they decide where members go. They are not watched (their heartbeats would be most
- * of the traffic) but read now and then. Where the operator may not read them, zones are unknown.
+ * Reads the properties of Kubernetes nodes that affect member placement. Nodes are polled and not watched, because
+ * their heartbeats would be most of the watch traffic. If the operator may not read nodes, zones are unknown.
  */
 import type { KubeClient } from '#kube/client.ts';
 import { ApiError } from '#kube/errors.ts';
@@ -10,9 +10,9 @@ import type { NodeFacts } from '#operator/topology/eligible-nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const FRESH_MS = 60_000;
-/** For whoever chooses zones for good. Those who ask at about one time share a reading. */
+/** Maximum age of the list when zones are assigned, which is permanent. Callers within this time share one request. */
 const JUST_NOW_MS = 1000;
-/** A node has some 10 KB, most of it the images that are there: only so many are in memory at a time. */
+/** Page size. A Node object has about 10 KB, mostly its image list, so this limits memory use. */
 const PAGE = 100;
 
 export class NodeReader {
@@ -25,7 +25,10 @@ export class NodeReader {
     this.#client = client;
   }
 
-  /** By name, at most a minute old; a second for who `chooses` zones, which a node that has just come must be among. */
+  /**
+   * Returns the nodes by name, at most a minute old. If the caller `chooses` zones, the list is at most a second old,
+   * so that it includes new nodes.
+   */
   async read(chooses = false): Promise<ReadonlyMap<string, NodeFacts>> {
     const ageMs = performance.now() - this.#readAtMs;
     if (ageMs < (chooses ? JUST_NOW_MS : FRESH_MS)) return this.#nodes;

@@ -1,4 +1,6 @@
-/** Where members go when zones turn out to be of no use: a volume that is somewhere stays, any other claim is free. */
+/**
+ * Tests zone reassignment: a member whose volume exists stays with it, and any other member can move to a usable zone.
+ */
 import { expect, test } from 'vitest';
 import type { KubeObject } from '#kube/object.ts';
 import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
@@ -14,7 +16,7 @@ import {
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
-/** What is done about members, and in which zone each shall be. */
+/** Returns each claim's planned zone, the StatefulSets that are applied and the pods that are restarted. */
 function placement(observed: Observed) {
   const { actions } = plan(observed, NOW);
   const zones = actions.flatMap((action): [string, string][] => {
@@ -31,7 +33,7 @@ function placement(observed: Observed) {
   return { zones: Object.fromEntries(zones), sets, restarted };
 }
 
-/** With the status of a first look, in which zoneSpread was decided. */
+/** Adds the status of a first reconcile, which decided `zoneSpread`. */
 function seen(observed: Observed): Observed {
   return { ...observed, previous: plan(observed, NOW).status };
 }
@@ -46,7 +48,7 @@ const ZONES = {
   'shop-0001-l01-1': 'zone-c',
 };
 
-test('a member whose volume is nowhere yet leaves a zone where nothing can run, and its pod follows', () => {
+test('a member without a volume moves out of an unusable zone, and its pod is recreated', () => {
   const base = seen(running());
   expect(placement(base).zones).toEqual(ZONES);
   const { cluster } = created({ spec: { topology: { zones: ['zone-a', 'zone-b', 'zone-d'] } } });
@@ -62,7 +64,7 @@ test('a member whose volume is nowhere yet leaves a zone where nothing can run, 
   }
 });
 
-test('a volume stays where it is, or where it is being made; all stay when no zone is known', () => {
+test('a member keeps its zone if its volume exists or is being provisioned, or if no zone is known', () => {
   const base = seen(running());
   const bound = withChangedClaims(base, withVolume);
   const chosen = withChangedClaims(base, ({ metadata, ...claim }) => {
@@ -78,7 +80,7 @@ test('a volume stays where it is, or where it is being made; all stay when no zo
   }
 });
 
-test('a volume that was made in another zone than its member was given draws the member there', () => {
+test('a member is reassigned if its volume was provisioned in another zone', () => {
   const base = seen(withChangedClaims(running(), withVolume));
   const name = 'shop-0001-l01';
   const look = (observed: Observed, pod: Partial<PodFacts>): Observed => {
@@ -92,7 +94,7 @@ test('a volume that was made in another zone than its member was given draws the
   expect(freed.zones[`${name}-1`]).toBeUndefined();
   expect(freed.restarted).toEqual([`${name}-0`]);
   expect(JSON.stringify(freed.sets[0])).not.toContain('nodeAffinity');
-  // bound to no zone until it is seen where it runs
+  // The member has no zone until its pod is scheduled.
   const applied = withChangedClaims(withApplied(stuck, plan(stuck, NOW).actions), withVolume);
   const waiting = placement(look(applied, { zone: '', unschedulable: '' }));
   expect(waiting.zones[`${name}-1`]).toBeUndefined();
@@ -105,7 +107,7 @@ test.each([
   ['Preferred', ['zone-a', 'zone-c']],
   ['Required', ['zone-a', 'zone-b', 'zone-c']],
 ] as const)(
-  'members that were made with zoneSpread %s keep it without a status, whatever zones there are by then',
+  'members created with zoneSpread %s keep it without a status, even if the available zones change',
   (zoneSpread, zones) => {
     const base = running();
     const bare = { ...base, live: new Map(), zones };
@@ -119,7 +121,7 @@ test.each([
   },
 );
 
-test('a voter that is bound to another zone than that of its volume goes to its volume', () => {
+test("a voter that is bound to a different zone than its volume is reassigned to the volume's zone", () => {
   const name = 'shop-0001-l01';
   const base = withChangedClaims(serving(), (claim) => {
     const { metadata } = withVolume(claim);
@@ -127,7 +129,7 @@ test('a voter that is bound to another zone than that of its volume goes to its 
     const annotations = { ...metadata.annotations, 'volume.kubernetes.io/selected-node': 'node-b' };
     return { ...withVolume(claim), metadata: { ...metadata, annotations } };
   });
-  // It runs, so its volume can be had in both.
+  // The pod runs, so its volume is accessible from both zones.
   expect(placement(base)).toEqual({ zones: ZONES, sets: [], restarted: [] });
   const { pod, ...facts } = changed(base, name, {});
   const unschedulable = "1 node(s) didn't match PersistentVolume's node affinity";
@@ -137,7 +139,7 @@ test('a voter that is bound to another zone than that of its volume goes to its 
   expect(zones).toEqual({ ...ZONES, [`${name}-1`]: 'zone-b' });
   expect(JSON.stringify(sets)).toContain('"values":["zone-b"]');
   expect(restarted).toEqual([`${name}-0`]);
-  // Of a node that is gone nobody knows the zone.
+  // The zone of a deleted node is unknown.
   const nodes = new Map([...base.nodes].filter(([node]) => node !== 'node-b'));
   expect(placement({ ...stuck, nodes })).toEqual({ zones: ZONES, sets: [], restarted: [] });
 });

@@ -1,6 +1,6 @@
 /**
- * The zone of each member, as its pod is bound to it. A volume that is somewhere stays there; a member whose volume
- * is nowhere yet may go elsewhere. Pure.
+ * Assigns each member the zone that its pod is bound to. A member whose volume exists stays in the volume's zone, and a
+ * member without a volume may be reassigned. Pure.
  */
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -10,10 +10,10 @@ import { assignZones, usableZones } from '#operator/topology/zones.ts';
 import type { Intent } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
-/** What the scheduler says when a volume cannot be had on a node, in the words of older and newer versions. */
+/** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
 export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node affinity/;
 
-/** By member; who is not in it goes where its volume is, or anywhere. */
+/** Returns the zones by member name. A member without an entry runs where its volume is, or anywhere. */
 export function placeMembers(
   observed: Observed,
   { spec, zoneSpread }: Intent,
@@ -23,7 +23,7 @@ export function placeMembers(
   if (zoneSpread === 'Disabled') return new Map();
   const usable = usableZones(spec.topology.zones, observed.zones);
   const fixed = new Map<string, string>();
-  // Where somebody leaves there is room for who comes.
+  // Leaving members do not count, so new members can use their zones.
   const members = roster.filter(({ leaving = false }) => !leaving);
   const free = members.filter((member) => {
     const claim = claimOf(member);
@@ -44,14 +44,17 @@ export function placeMembers(
   return new Map([...assigned, ...leaving.map((one) => [one.name, zoneOf(claimOf(one))] as const)]);
 }
 
-/** Of a volume that is somewhere: what its claim says, unless the scheduler does not find it there; '' when unknown. */
+/**
+ * Returns the zone of an existing volume: the claim's annotation, unless the scheduler cannot find the volume there; ''
+ * if unknown.
+ */
 function zoneOfVolume(observed: Observed, member: Member, claim: KubeObject | undefined): string {
   const pod = observed.members.get(member.name)?.pod ?? null;
   const noted = zoneOf(claim) || (pod?.zone ?? '');
   if (!VOLUME_ELSEWHERE.test(pod?.unschedulable ?? '')) return noted;
   const ofNode = observed.nodes.get(chosenNode(claim)) ?? '';
   if (ofNode !== '') return ofNode;
-  // Some classes make a volume before there is a pod, in a zone of their own choice.
+  // Some StorageClasses provision a volume before its pod exists, in a zone that they choose.
   return observed.records.has(member.shard) ? noted : '';
 }
 
@@ -59,12 +62,12 @@ function zoneOf(claim: KubeObject | undefined): string {
   return claim?.metadata.annotations?.[ANNOTATIONS.zone] ?? '';
 }
 
-/** Its volume is somewhere, or is being made where the scheduler chose. */
+/** Returns true if the volume exists or is being provisioned for the node that the scheduler selected. */
 function isPlaced(claim: KubeObject | undefined): boolean {
   return stringAt(claim, 'spec', 'volumeName') !== '' || chosenNode(claim) !== '';
 }
 
-/** The node for which the volume was made; '' when it was made for none. */
+/** Returns the node for which the volume was provisioned, or '' if there is none. */
 export function chosenNode(claim: KubeObject | undefined): string {
   return claim?.metadata.annotations?.['volume.kubernetes.io/selected-node'] ?? '';
 }

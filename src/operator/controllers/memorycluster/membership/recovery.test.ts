@@ -1,4 +1,6 @@
-/** `unsafe-recover`: what a person reads of a lost majority, and what becomes of the order that it names. */
+/**
+ * Tests `unsafe-recover`: the condition that reports a lost majority, and the annotation that the condition suggests.
+ */
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -14,7 +16,7 @@ import {
 const LEFT = 'shop-0001-002';
 const ANNOTATION = 'holdfast.dev/unsafe-recover';
 
-/** One of three members answers. */
+/** Returns a shard in which only one of three members responds. */
 function lost(): Observed {
   let observed = serving();
   for (const name of ['shop-0001-001', 'shop-0001-l01']) {
@@ -34,7 +36,7 @@ function recoveries(observed: Observed) {
   return plan(observed, NOW).actions.filter(({ type }) => type === 'recover');
 }
 
-test('the condition has the order that is to be given, and nothing happens without it', () => {
+test('the condition suggests the annotation, and no recovery starts without it', () => {
   const { status } = plan(lost(), NOW);
   const condition = status.conditions.find(({ type }) => type === 'QuorumHealthy');
   expect(condition).toMatchObject({ status: 'False', reason: 'MajorityLost' });
@@ -62,7 +64,7 @@ test('the condition has the order that is to be given, and nothing happens witho
 });
 
 test.each(['silent', 'back with empty disks'])(
-  'a majority of members that came after the first ones is lost, and they are %s',
+  'a lost majority of replacement members is reported when they are %s',
   (how) => {
     const { memberId = '' } = lost().members.get(LEFT)?.status ?? {};
     const voters = [memberId, 'later-1', 'later-2'];
@@ -79,7 +81,7 @@ test.each(['silent', 'back with empty disks'])(
   },
 );
 
-test('an order that does not fit is noted with the reason, once, and the next one has another token', () => {
+test('a mismatched request is refused once with its reason, and the next suggestion has a new token', () => {
   const wrong = annotated(lost(), `0001/${LEFT}:1233@1`);
   expect(recoveries(wrong)).toEqual([]);
   const { status } = plan(wrong, NOW);
@@ -95,7 +97,7 @@ test('an order that does not fit is noted with the reason, once, and the next on
   ]);
 });
 
-test('a shard that goes on with a log member alone has a status, too', () => {
+test('a shard that recovers with only a log member has a valid status', () => {
   const alone = 'shop-0001-l01';
   let observed = lost();
   const { memberId = '' } = serving().members.get(alone)?.status ?? {};

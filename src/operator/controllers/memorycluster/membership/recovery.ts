@@ -1,7 +1,7 @@
 /**
- * `holdfast.dev/unsafe-recover: "<shard>/<member>:<last entry>@<token>"`: a person has a shard that lost its majority
- * for good go on with one member that is left. What is to be typed stands in the condition that tells of the loss.
- * Pure.
+ * Handles `holdfast.dev/unsafe-recover: "<shard>/<member>:<last entry>@<token>"`. With this annotation, an
+ * administrator forces a shard that has permanently lost its majority to continue with one surviving member. The
+ * condition that reports the loss contains the exact annotation to set. Pure.
  */
 import { andMore } from '#api/truncated-list.ts';
 import {
@@ -42,7 +42,7 @@ export function recoveryActions(view: ClusterView): readonly Action[] {
   );
 }
 
-/** Orders that need nothing done any more, and what is noted of them. */
+/** Returns the recovery requests that are done or refused, with their results. */
 export function endedRecoveries(view: ClusterView): readonly EndedCommand[] {
   return givenRecoveries(view).flatMap(({ command, plan }) => {
     if ('isDone' in plan) return [{ ...command, result: 'Done' }];
@@ -50,7 +50,7 @@ export function endedRecoveries(view: ClusterView): readonly EndedCommand[] {
   });
 }
 
-/** What is left of shards without a majority, and what a person can do. */
+/** Describes the surviving members of shards without a majority, and how an administrator can recover them. */
 export function describeLoss(view: ClusterView, lost: readonly ShardView[]): string {
   const { commands = [] } = view.observed.previous ?? {};
   const used = new Set(commands.filter(({ name }) => name === RECOVER).map(({ token }) => token));
@@ -64,7 +64,7 @@ export function describeLoss(view: ClusterView, lost: readonly ShardView[]): str
     return `shard ${shard.name} ${describeRemainder(remainder, shard.name, order)}`;
   });
   for (const { plan } of givenRecoveries(view)) {
-    if ('waitsFor' in plan) texts.unshift(`the order to go on waits for ${plan.waitsFor}`);
+    if ('waitsFor' in plan) texts.unshift(`the recovery request is waiting for ${plan.waitsFor}`);
   }
   return andMore(texts, '; ');
 }

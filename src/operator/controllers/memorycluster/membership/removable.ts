@@ -1,9 +1,9 @@
-/** Whom a shard can do without. Pure. */
+/** Checks whether a shard keeps a healthy majority without a given member. Pure. */
 import type { Member } from '#operator/topology/members.ts';
 import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
-/** Are the other healthy voters of its shard a majority? Then they have all that was committed, too. */
+/** Returns true if the other healthy voters of the shard are a majority. They then also have every committed entry. */
 export function canSpare({ shards, observed }: ClusterView, member: Member): boolean {
   const { members = [], voters = [] } = shards.find(({ name }) => name === member.shard) ?? {};
   const others = members.filter(

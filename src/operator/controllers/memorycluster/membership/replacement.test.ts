@@ -1,4 +1,6 @@
-/** A member that lost its disk: what is planned at each step, and that a crash between any two is harmless. */
+/**
+ * Tests the replacement of a member's lost disk: the plan at each step, and that a crash between any two steps is safe.
+ */
 import { expect, test } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
@@ -31,7 +33,7 @@ function budget({ actions }: Plan): number {
 }
 
 interface Stage {
-  /** What the member with the new disk says. */
+  /** The status that the member with the new disk reports. */
   readonly newcomer: Partial<MemberStatus>;
   readonly voters: readonly string[];
   readonly learners?: readonly string[];
@@ -39,7 +41,7 @@ interface Stage {
   readonly pending?: boolean;
 }
 
-/** The cluster when its members say this. */
+/** Returns the observed cluster at this stage. */
 function at(stage: Stage, base = serving()): Observed {
   const { voters, learners = [], caughtUp = true, pending = false } = stage;
   const newcomer = { memberId: NEW, ready: false, configIndex: 7, ...stage.newcomer };
@@ -99,12 +101,12 @@ test.each(STAGES)('%s', (_, stage, expected, minAvailable) => {
   });
   expect(condition(result.status, 'Ready')?.status).toBe('True');
   expect(result.requeueAfterMs).toBeLessThan(1000);
-  // an operator that starts here, without what was said before, does the same
+  // An operator that starts here without the previous status plans the same actions.
   const again = plan({ ...observed, previous: undefined }, NOW);
   expect(news(again)).toEqual(news(result));
 });
 
-test('when the old memberId is gone, status is as before but for the disk, and an Event tells', () => {
+test('after the old memberId is removed, the status differs only in the memberId and an Event is recorded', () => {
   const base = serving();
   const voters = [FIRST[0], FIRST[2], NEW];
   const before = plan(at({ newcomer: { learners: [NEW] }, ...LEARNS }, base), NOW);
@@ -127,7 +129,7 @@ test('when the old memberId is gone, status is as before but for the disk, and a
   expect(settled.status).toEqual(result.status);
 });
 
-test('a claim that is gone is made again by its name; its StatefulSet stays as it is', () => {
+test('a deleted claim is recreated with the same name, and its StatefulSet is unchanged', () => {
   const base = serving();
   const live = new Map(base.live);
   live.delete(`PersistentVolumeClaim/${LOST}-1`);
@@ -145,7 +147,7 @@ test('a claim that is gone is made again by its name; its StatefulSet stays as i
   expect(news(result)).toEqual([]);
 });
 
-test('without a leader nobody joins, and a failover is not called a replacement', () => {
+test('no member joins without a leader, and a failover is not reported as a replacement', () => {
   const base = serving();
   const observed = withMember(
     at({ newcomer: EMPTY, voters: FIRST }, base),
@@ -156,7 +158,7 @@ test('without a leader nobody joins, and a failover is not called a replacement'
   expect(condition(result.status, 'Reconciling')).toBeUndefined();
 });
 
-test('a log member that leads lets the data member in', () => {
+test('a data member joins while a log member is the leader', () => {
   const spec = { numReplicasPerShard: 0 };
   const base = serving({ spec });
   const voters = ['id-shop-0001-001', 'id-shop-0001-l01', 'id-shop-0001-l02'];
@@ -181,13 +183,13 @@ test('a log member that leads lets the data member in', () => {
   expect(result.status.shards[0].members[0].voter).toBe(false);
 });
 
-test('a member that its shard went on without is told so', () => {
+test('a removed member that returns is instructed to archive its data', () => {
   const voters = [FIRST[0], FIRST[2], NEW];
   const result = plan(at({ newcomer: { memberId: OLD, voters: FIRST }, voters }), NOW);
   expect(news(result)).toContain(`set-aside ${LOST} removed`);
 });
 
-test('nothing of this is done while the cluster is suspended', () => {
+test('no member is replaced while the cluster is suspended', () => {
   const base = serving();
   const { cluster, object } = serving({ spec: { suspend: true }, generation: 2 });
   const observed = { ...at({ newcomer: EMPTY, voters: FIRST }, base), cluster, object };
@@ -201,7 +203,7 @@ const DAMAGED = {
   ready: false,
 };
 
-test('a member with damaged data is set aside, with an Event, while the others are a majority', () => {
+test('damaged data is archived, with an Event, if the other members are a majority', () => {
   const result = plan(at({ newcomer: { ...DAMAGED, memberId: OLD }, voters: FIRST }), NOW);
   expect(result.actions).toContainEqual(
     expect.objectContaining({ type: 'set-aside', member: LOST, memberId: OLD, reason: 'damaged' }),
@@ -212,7 +214,7 @@ test('a member with damaged data is set aside, with an Event, while the others a
   expect(condition(result.status, 'QuorumHealthy')?.reason).toBe('VoterMissing');
 });
 
-test('damaged members are not set aside if the rest is no majority, even while a lease lasts', () => {
+test('damaged data is not archived if the other members are not a majority, even while a lease is valid', () => {
   const one = at({ newcomer: { ...DAMAGED, memberId: OLD }, voters: FIRST });
   const two = withMember(one, changed(one, 'shop-0001-l01', DAMAGED));
   expect(plan(two, NOW).actions.map(({ type }) => type)).not.toContain('set-aside');

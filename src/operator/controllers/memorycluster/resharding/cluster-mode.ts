@@ -1,6 +1,7 @@
 /**
- * A plain cluster has 16 databases, one in cluster mode the first alone. So cluster mode is turned on only while the
- * others are empty: their keys would still be there, and no client could reach them. Pure.
+ * Checks whether a standalone cluster can switch to cluster mode. Standalone mode has 16 databases and cluster mode has
+ * only database 0. The switch waits until the others are empty, because clients could no longer access their keys.
+ * Pure.
  */
 import { optionName } from '#node/config/arguments.ts';
 import { listAt } from '#kube/object.ts';
@@ -9,9 +10,9 @@ import { LABELS } from '#api/names.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
 /**
- * Why a cluster stays plain for now though its spec asks for cluster mode; null when it need not.
+ * Returns why the cluster must stay in standalone mode although its spec requests cluster mode; null if it can switch.
  *
- * @param sets of its members
+ * @param sets the members' StatefulSets
  */
 export function whyStillPlain(
   { members }: Pick<Observed, 'members'>,
@@ -23,14 +24,14 @@ export function whyStillPlain(
   const statuses = data.flatMap(({ metadata }) => members.get(metadata.name)?.status ?? []);
   const keys = Math.max(0, ...statuses.map(({ furtherKeys = 0 }) => furtherKeys));
   if (keys > 0) {
-    return `clusterMode stays false: databases 1 to 15 have ${keys} keys, which clients could not reach any more`;
+    return `clusterMode stays false: databases 1 to 15 have ${keys} keys that would be inaccessible in cluster mode; move or delete them`;
   }
   const hasBegun = plain.length < data.length;
   if (hasBegun || statuses.some(({ role }) => role === 'primary')) return null;
-  return 'clusterMode stays false until there is a primary that says whether databases 1 to 15 are empty';
+  return 'clusterMode stays false until a primary reports that databases 1 to 15 are empty';
 }
 
-/** The option is rendered for plain clusters alone. */
+/** Returns true in standalone mode. The option is rendered only in that mode. */
 export function isPlain(set: KubeObject): boolean {
   const [container] = listAt(set, 'spec', 'template', 'spec', 'containers');
   return listAt(container, 'args').includes(`--${optionName('clusterMode')}`);

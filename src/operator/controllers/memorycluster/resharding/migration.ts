@@ -1,6 +1,6 @@
 /**
- * Slots go to other shards, and shards that have none left are taken away: as actions, and in words. Who gives what,
- * `#operator/topology/resharding.ts` decides. Pure.
+ * Produces the actions, status messages and Events for slot migration and for the removal of empty shards.
+ * `#operator/topology/resharding.ts` decides which slots go to which shard. Pure.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
@@ -36,14 +36,14 @@ function giveAway({ shards, resharding, context, observed }: ClusterView): reado
     if (!resharding.empty.includes(name)) return [];
     const record = identityConfigMapName(context.name, name);
     const uid = observed.live.get(`ConfigMap/${record}`)?.metadata.uid ?? '';
-    // First it is settled that the shard goes: once told, it takes no slots any more.
+    // Commit to the removal first, because a retired shard never accepts slots again.
     return observed.retiring.has(name)
       ? [{ type: 'retire-shard', member: primary.name, record, uid }]
       : [{ type: 'mark-retired', kind: 'ConfigMap', name: record, uid, state: 'soon' }];
   });
 }
 
-/** What belonged to a shard that is gone, or to the only one of a cluster that has several now. */
+/** Deletes the disruption budgets of removed shards, and the primary Service once the cluster has several shards. */
 export function leftovers(view: ClusterView): readonly Action[] {
   const { observed, context, shards, departed } = view;
   const isOurs = ownedBy(context.uid);
@@ -61,7 +61,7 @@ export function leftovers(view: ClusterView): readonly Action[] {
   });
 }
 
-/** Is the cluster getting more or fewer shards, or are slots on their way? */
+/** Returns true while shards are being added or removed, or slots are migrating. */
 export function isResharding(view: ClusterView): boolean {
   const { observed, shards, settled, resharding } = view;
   const isOnItsWay = (resharding.slotsToGo ?? 0) > 0;
@@ -76,7 +76,10 @@ export function isResharding(view: ClusterView): boolean {
   );
 }
 
-/** How far it is; undefined when nothing moves. In whole percents: the status is not written for each slot. */
+/**
+ * Returns the resharding progress, or undefined if there is none. Whole percentages avoid a status update for each
+ * slot.
+ */
 export function progressOf(view: ClusterView): Progress {
   if (!isResharding(view)) return undefined;
   const before = view.observed.previous?.pendingUpdates?.resharding;
@@ -87,13 +90,13 @@ export function progressOf(view: ClusterView): Progress {
   return { progressPercentage: Math.floor(part * 100), slots };
 }
 
-/** Shards that have been taken out, with members that still are there. */
+/** Returns the removed shards whose members still exist. */
 function goneShards({ departed, shards }: ClusterView): readonly string[] {
   const gone = departed.filter(({ shard }) => !shards.some(({ name }) => name === shard));
   return [...new Set(gone.map(({ shard }) => shard))];
 }
 
-/** What is being done about the shards, in words. */
+/** Describes the resharding in progress, for the Reconciling condition. */
 export function describeMoves(view: ClusterView): string {
   const { shards, settled, resharding } = view;
   const names = (those: readonly { readonly name: string }[]): string =>
@@ -104,13 +107,13 @@ export function describeMoves(view: ClusterView): string {
   const parts = [
     ...(added.length > 0 ? [`shard ${names(added)} is being formed`] : []),
     ...(leaving.length > 0 ? [`shard ${names(leaving)} is being emptied`] : []),
-    ...(gone.length > 0 ? [`shard ${andMore(gone)} is being taken away`] : []),
+    ...(gone.length > 0 ? [`shard ${andMore(gone)} is being removed`] : []),
     ...(resharding.trouble === '' ? [] : [resharding.trouble]),
   ];
   if (parts.length === 0 && resharding.toDivide !== undefined) {
-    return 'the shards look at how large their slots are';
+    return 'measuring slot sizes';
   }
-  return parts.length === 0 ? 'slots move to other shards' : parts.join('; ');
+  return parts.length === 0 ? 'slots are migrating between shards' : parts.join('; ');
 }
 
 export function reshardingEvents(
@@ -124,12 +127,12 @@ export function reshardingEvents(
   const gone = (before?.shards ?? []).filter(({ name }) => !names.has(name));
   const [was, is] = [before?.pendingUpdates?.resharding, pendingUpdates?.resharding];
   return [
-    ...gone.map(({ name }) => event('ShardRemoved', `shard ${name} is empty and was taken away`)),
+    ...gone.map(({ name }) => event('ShardRemoved', `shard ${name} is empty and was removed`)),
     ...(before !== undefined && was === undefined && is !== undefined
-      ? [event('Resharding', 'slots move to other shards; all are served meanwhile')]
+      ? [event('Resharding', 'slot migration started; all slots remain available')]
       : []),
     ...(was !== undefined && is === undefined
-      ? [event('Resharded', `slots are spread over ${shards.length} shards`)]
+      ? [event('Resharded', `slots are distributed across ${shards.length} shards`)]
       : []),
   ];
 }

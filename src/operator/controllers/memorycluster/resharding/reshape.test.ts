@@ -1,4 +1,4 @@
-/** Replicas and log copies are added and taken away: what is planned, guarded and told at each step. */
+/** Tests adding and removing replicas and log members: the actions, disruption budget and status at each step. */
 import { expect, test } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { numberAt, stringAt } from '#kube/object.ts';
@@ -33,19 +33,19 @@ function budget({ actions }: Plan): number {
   return -1;
 }
 
-/** What is told to members and done to their objects, without what everybody is told of the others. */
+/** Returns the planned changes, without peer hints. */
 function told(result: Plan): readonly string[] {
   return news(result).filter((line) => !line.startsWith('put-peers'));
 }
 
-/** The cluster with another wish, and with the objects that are made for it. */
+/** Returns the cluster with a new spec and with the objects that are created for that spec. */
 function asked(base: Observed, spec: object): Observed {
   const { cluster, object } = created({ spec, generation: 2 });
   const wished = { ...base, cluster, object };
   return withApplied(wished, plan(wished, NOW).actions);
 }
 
-/** The members say that these vote and learn. */
+/** Makes the leader report these voters and learners. */
 function configured(
   observed: Observed,
   voters: readonly string[],
@@ -58,7 +58,7 @@ function configured(
   return withMember(observed, changed(observed, 'shop-0001-001', status));
 }
 
-/** A member that has just been made, and says this. */
+/** Adds a newly created member that reports this status. */
 function withNew(observed: Observed, name: string, status: Partial<MemberStatus> = {}): Observed {
   const all = running({ spec: { numReplicasPerShard: name.includes('-l') ? 0 : 2 } });
   const facts = changed(all, name, status);
@@ -86,7 +86,7 @@ const JOINED: Partial<MemberStatus> = {
   settingsRevision: 1,
 };
 
-test('a replica more: it is made, gets the log and its vote, then a log member goes with what it had', () => {
+test('an added replica is created, catches up and is promoted, and then a log member is removed with its objects', () => {
   const base = serving();
   const { cluster, object } = created({ spec: { numReplicasPerShard: 2 }, generation: 2 });
   const peers = new Map(base.certificates.peers).set('shop-0001-003', {
@@ -131,7 +131,7 @@ test('a replica more: it is made, gets the log and its vote, then a log member g
   const removing = plan({ ...left, previous: sending.status }, NOW);
   expect(told(removing)).toEqual(['mark-retired shop-0001-l01-1', 'remove-member shop-0001-l01']);
   expect(budget(removing), 'its pod still runs').toBe(3);
-  // an operator that starts here, without what was said before, does the same
+  // An operator that starts here without the previous status plans the same actions.
   expect(told(plan({ ...left, previous: undefined }, NOW))).toEqual(told(removing));
 
   const live = new Map(left.live);
@@ -148,7 +148,7 @@ test('a replica more: it is made, gets the log and its vote, then a log member g
   ]);
 });
 
-test('without replicas the primary hands over before it leaves; claims go where they are not kept', () => {
+test('when replicas are removed, a leaving primary switches over first, and reclaimPolicy Delete deletes its claim', () => {
   const spec = { numReplicasPerShard: 0, storage: { reclaimPolicy: 'Delete' } };
   const ids = [...FIRST, 'id-shop-0001-l02'];
   const wished = withNew(asked(serving(), spec), 'shop-0001-l02', {
@@ -187,7 +187,7 @@ test('without replicas the primary hands over before it leaves; claims go where 
   });
 });
 
-test('who is wanted again begins with a new claim, and nobody takes the old one for his', () => {
+test('a member that is added again gets a new claim and does not reuse the retired one', () => {
   const base = serving({ spec: { numReplicasPerShard: 2 } });
   const live = new Map(base.live);
   live.delete('StatefulSet/shop-0001-003');
@@ -206,7 +206,7 @@ test('who is wanted again begins with a new claim, and nobody takes the old one 
   expect(claims).toEqual(['shop-0001-001-1', 'shop-0001-002-1', 'shop-0001-003-2']);
 });
 
-test('a wish that is taken back before a shard is formed leaves nothing behind', () => {
+test('members that are removed from the spec before the shard is formed are deleted', () => {
   const base = running();
   const { cluster, object } = created({ spec: { numReplicasPerShard: 0 }, generation: 2 });
   const wished = { ...base, cluster, object };
@@ -223,7 +223,7 @@ test('a wish that is taken back before a shard is formed leaves nothing behind',
   ]);
 });
 
-test('suspended, who is to leave stops as well', () => {
+test('suspending a cluster also stops its leaving members', () => {
   const spec = { numReplicasPerShard: 0, suspend: true };
   const { cluster, object } = created({ spec, generation: 2 });
   const result = plan({ ...serving(), cluster, object }, NOW);

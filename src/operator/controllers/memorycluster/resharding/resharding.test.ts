@@ -1,4 +1,4 @@
-/** A cluster gets more and fewer shards: a model of its members does what is planned, look after look. */
+/** Tests adding and removing shards, with a model of the members that executes the plan of each reconcile. */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -28,18 +28,18 @@ import {
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
-/** Slots that move from one look to the next. */
+/** Number of slots that migrate between two reconciles. */
 const PACE = 3000;
-/** Any member as it is when it has just been made. */
+/** Provides the state of any newly created member. */
 const MADE = running({ spec: { numShards: 8, numReplicasPerShard: 0 } });
 
 class Cluster {
   observed: Observed;
   last: Plan;
   readonly events: string[] = [];
-  /** What the keys of each slot take. */
+  /** The size of each slot's keys. */
   readonly slotBytes = new Float64Array(SLOT_COUNT).fill(1);
-  /** What is on volumes that a cluster left behind. */
+  /** The members' state on the volumes of a deleted cluster. */
   #disks: Observed['members'] = new Map();
 
   constructor(numShards: number, status: Partial<MemberStatus> = { moves: STILL }) {
@@ -59,7 +59,7 @@ class Cluster {
     this.observed = { ...this.observed, cluster, object };
   }
 
-  /** Every disk of a shard is empty, and a person has taken its record away. */
+  /** Empties every disk of a shard and deletes its bootstrap record, as an administrator would. */
   lose(shard: string): void {
     const records = new Map(this.observed.records);
     records.delete(shard);
@@ -72,7 +72,7 @@ class Cluster {
     }
   }
 
-  /** The cluster is deleted and made again: of all that there was, its volumes are left, with what is on them. */
+  /** Deletes and recreates the cluster. Only its volumes and their data remain. */
   remake(numShards: number): void {
     const { live, members } = this.observed;
     this.#disks = members;
@@ -82,7 +82,7 @@ class Cluster {
     this.wish(numShards, { storage: { adoptClusterId: CLUSTER_ID } });
   }
 
-  /** Plans, and has everybody do what is planned. */
+  /** Plans one reconcile and executes its actions. */
   look(): Plan {
     this.#appear();
     this.last = plan(this.observed, NOW);
@@ -92,7 +92,7 @@ class Cluster {
     return this.last;
   }
 
-  /** Looks until nothing is under way. */
+  /** Reconciles until no change is in progress. */
   settle(): readonly string[] {
     const told = new Set<string>();
     for (let looks = 0; looks < 100; looks++) {
@@ -111,7 +111,7 @@ class Cluster {
     throw new Error(`it goes on: ${[...told].join(', ')}`);
   }
 
-  /** How many slots each shard has. */
+  /** Returns the number of slots of each shard. */
   sizes(): Readonly<Record<string, number>> {
     const { shards } = this.last.status;
     return Object.fromEntries(
@@ -125,7 +125,7 @@ class Cluster {
     return keys.map((key) => key.slice(prefix.length)).toSorted();
   }
 
-  /** Pods of new StatefulSets run, and those of others are gone. */
+  /** Starts the pods of new StatefulSets and removes the pods of deleted ones. */
   #appear(): void {
     const { cluster, live } = this.observed;
     if (!cluster.ok) throw new Error('the spec cannot be read');
@@ -245,7 +245,7 @@ class Cluster {
     });
   }
 
-  /** The first slots of the first gift arrive. */
+  /** Migrates the first slots of the first goal. */
   #move(member: string, to: readonly Gift[]): void {
     const [gift] = to;
     if (gift === undefined) return;
@@ -307,7 +307,7 @@ function shardsOfSets(cluster: Cluster): readonly string[] {
   ];
 }
 
-test('one shard becomes three, then two, then three again: all is served, and nothing is left over', () => {
+test('scaling from one shard to three, two and three serves all slots throughout and leaves no objects behind', () => {
   const cluster = new Cluster(1);
   cluster.settle();
   expect(cluster.names('Service')).toContain('shop-primary');
@@ -349,7 +349,7 @@ test('one shard becomes three, then two, then three again: all is served, and no
   ]);
 });
 
-test('slots whose sizes differ are divided by them, once, and go on so whoever looks', () => {
+test('slots of unequal size are assigned by size once, and the assignment survives an operator restart', () => {
   const cluster = new Cluster(2, { moves: STILL, memoryBytes: 2 ** 29, maxmemoryBytes: 2 ** 30 });
   cluster.slotBytes.fill(10, 0, 4096);
   cluster.wish(3);
@@ -362,7 +362,7 @@ test('slots whose sizes differ are divided by them, once, and go on so whoever l
   const { '0001': first, '0002': second, '0003': third } = sizes;
   expect(first).toBeLessThan(2000);
   expect(first + second + third).toBe(SLOT_COUNT);
-  // what is written later moves nothing, also when nobody remembers what was done
+  // Later writes cause no migration, even without the previous status.
   cluster.slotBytes.fill(1);
   cluster.observed = { ...cluster.observed, previous: undefined };
   for (let looks = 0; looks < 5; looks++) {
@@ -374,7 +374,7 @@ test('slots whose sizes differ are divided by them, once, and go on so whoever l
   expect(Object.keys(cluster.sizes())).toEqual(['0001', '0002']);
 });
 
-test('progress is told in percents of what was to move', () => {
+test('progress is reported as a percentage of the slots to migrate', () => {
   const cluster = new Cluster(2);
   cluster.wish(4);
   const told: number[] = [];
@@ -388,7 +388,7 @@ test('progress is told in percents of what was to move', () => {
   expect(cluster.last.status.pendingUpdates).toBeUndefined();
 });
 
-test('a wish that is taken back half-way: slots go home, and the shard that never had any goes', () => {
+test('reverting a scale-out midway migrates the slots back and removes the new shard', () => {
   const cluster = new Cluster(2);
   cluster.wish(3);
   for (let looks = 0; looks < 6; looks++) cluster.look();
@@ -399,7 +399,7 @@ test('a wish that is taken back half-way: slots go home, and the shard that neve
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
 });
 
-test('members of a version that cannot move slots: the change waits, and says for whom', () => {
+test('resharding waits for members whose version cannot migrate slots, and names them', () => {
   const cluster = new Cluster(2, {});
   for (const count of [1, 3]) {
     cluster.wish(count);
@@ -413,7 +413,7 @@ test('members of a version that cannot move slots: the change waits, and says fo
   }
 });
 
-test('what does not fit into fewer shards is refused before anything moves, with the numbers', () => {
+test('a scale-in that the data does not fit is rejected before any migration, with the sizes in the message', () => {
   const full = { moves: STILL, memoryBytes: 600 * 2 ** 20, maxmemoryBytes: 1000 * 2 ** 20 };
   const cluster = new Cluster(2, full);
   cluster.wish(1);
@@ -426,7 +426,7 @@ test('what does not fit into fewer shards is refused before anything moves, with
   expect(actions.some(({ type }) => type === 'put-moves')).toBe(false);
 });
 
-test('what is under way goes on while a shard has no primary for a moment', () => {
+test('resharding continues while a shard briefly has no primary', () => {
   for (const wish of [2, 4]) {
     const cluster = new Cluster(3);
     cluster.wish(wish);
@@ -440,7 +440,7 @@ test('what is under way goes on while a shard has no primary for a moment', () =
   }
 });
 
-test('an operator that knows nothing of what was planned before goes on with it', () => {
+test('an operator without the previous status continues the resharding', () => {
   const cluster = new Cluster(3);
   cluster.wish(1);
   for (let looks = 0; looks < 60; looks++) {
@@ -451,7 +451,7 @@ test('an operator that knows nothing of what was planned before goes on with it'
   expect(shardsOfSets(cluster)).toEqual(['0001']);
 });
 
-test('a cluster that is made again from its volumes has the shards that they are of', () => {
+test('a cluster that adopts volumes gets the shards that those volumes belong to', () => {
   const cluster = new Cluster(3);
   cluster.wish(2);
   cluster.settle();
@@ -463,13 +463,13 @@ test('a cluster that is made again from its volumes has the shards that they are
   expect(cluster.sizes()).toEqual(sizes);
   cluster.settle();
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
-  // nor is the shard made again of which only the others know
+  // The removed shard, which only the other shards know about, is not recreated.
   cluster.wish(3);
   cluster.settle();
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002', '0004']);
 });
 
-test('slots of a shard that is lost are nobody’s, until a new one begins with them', () => {
+test('the slots of a lost shard are unowned until a new shard is formed with them', () => {
   const cluster = new Cluster(3);
   cluster.wish(2);
   cluster.settle();
@@ -481,7 +481,7 @@ test('slots of a shard that is lost are nobody’s, until a new one begins with 
   expect(condition(cluster.last.status, 'Ready')?.status).toBe('True');
 });
 
-test('a shard that is added begins empty, also where the cluster began with a backup', () => {
+test('an added shard starts empty, even if the cluster was restored from a backup', () => {
   const cluster = new Cluster(2);
   const restore: Observed['restore'] = {
     origin: null,

@@ -1,4 +1,4 @@
-/** Which shards the cluster has and is to have, by what is there of it. Pure. */
+/** Decides which shards a cluster should have, from its spec, its bootstrap records and its existing members. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { decideShards as decide } from '#operator/topology/shard-count.ts';
@@ -10,7 +10,7 @@ import {
   shardRecords,
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 
-/** @param sets of the members */
+/** @param sets the members' StatefulSets */
 export function decideShards(
   observed: Observed,
   spec: Pick<MemoryClusterSpec, 'numShards' | 'storage'>,
@@ -24,6 +24,6 @@ export function decideShards(
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
     }),
     going: going.map(({ name }) => name),
-    hindrance: sets.some(isPlain) ? 'its members still run as one plain Redis' : '',
+    hindrance: sets.some(isPlain) ? 'its members still run in standalone mode' : '',
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Which shard is to have which slots, as it was decided when the cluster got other shards: kept in a ConfigMap, so that
- * whoever goes on with it moves the same slots. Pure.
+ * Stores the target assignment of slots to shards in a ConfigMap when the shard count changes, so that any operator
+ * instance that resumes the resharding migrates the same slots. Pure.
  */
 import { ownedBy } from '#kube/apply.ts';
 import { stringAt } from '#kube/object.ts';
@@ -21,7 +21,7 @@ export function divisionConfigMap(context: ClusterContext, division: Division): 
   };
 }
 
-/** null: none was decided. */
+/** Returns the stored assignment, or null if there is none. */
 export function keptDivision(
   { live }: Pick<Observed, 'live'>,
   { name, uid }: Pick<ClusterContext, 'name' | 'uid'>,
@@ -32,7 +32,7 @@ export function keptDivision(
     const kept = JSON.parse(stringAt(object, 'data', KEY)) as Partial<Division>;
     return kept.slots === undefined || kept.known === undefined ? null : (kept as Division);
   } catch {
-    // Somebody has written over it: it is decided anew.
+    // The ConfigMap was overwritten with invalid content. The assignment is computed again.
     return null;
   }
 }

@@ -1,20 +1,20 @@
 /**
- * One disruptive step at a time: healthy members are not restarted while slots move. Pure, and remembers nothing.
+ * Prevents restarts of healthy members and slot migrations from running at the same time. Pure and stateless.
  *
- * Restarts go first, since moves can stop after any slice and may need what a restart brings. No wait is circular:
- * a restart waits only for the slices that are on their way, which end or are given up by themselves, and slots wait
- * only for restarts that no stuck member holds up.
+ * Restarts take priority, because a migration can stop after any slice and may need the memory or version that a
+ * restart provides. There is no deadlock: a restart waits only for slices in transit, which complete or abort by
+ * themselves, and a migration waits only for restarts that no stuck member blocks.
  */
 import type { Member } from '#operator/topology/members.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
-/** A pod that was only made again, by a drain for instance, is ready by then. */
+/** A pod that was merely recreated, for example by a drain, is ready within this time. */
 export const UNREADY_MS = 300_000;
 
-export const SLOTS_WAIT = 'slots wait until the restarts are over';
+export const SLOTS_WAIT = 'slot migration is paused until the restarts finish';
 
-/** By what primaries say, not by what they were told: that may not have reached them. */
+/** Uses the state that the primaries report, because the operator's last instruction may not have reached them. */
 export function areSlotsMoving({ shards }: ClusterView): boolean {
   return shards.some(({ primary }) => {
     const { slotsToGo = 0, moving = null } = primary?.status.moves ?? {};
@@ -23,7 +23,7 @@ export function areSlotsMoving({ shards }: ClusterView): boolean {
 }
 
 /**
- * It is not healthy, and not just on its way back.
+ * Returns true if the member is unhealthy and is not simply restarting.
  *
  * @param now RFC 3339
  */
@@ -39,8 +39,8 @@ export function isStuck(view: ClusterView, member: Member, now: string): boolean
 }
 
 /**
- * Shards without slots that have a stuck member, such as new ones that find no nodes. No client needs them, so no
- * restart elsewhere waits for them.
+ * Returns the shards without slots that have a stuck member, such as new shards that cannot be scheduled. No client
+ * needs them, so restarts in other shards do not wait for them.
  *
  * @param now RFC 3339
  */
@@ -50,7 +50,7 @@ export function strandedShards(view: ClusterView, now: string): ReadonlySet<stri
   return new Set(stranded.map(({ name }) => name));
 }
 
-/** Are all healthy that a restart has to wait for? */
+/** Returns true if all members that a restart must wait for are healthy. */
 export function areHealthy(
   { members, observed }: ClusterView,
   stranded: ReadonlySet<string>,

@@ -1,9 +1,12 @@
 /**
- * How all clusters of this operator are, as its leader last saw them, so that only one at a time follows to another
- * image. A plan is made and noted without a wait in between: two clusters never both find the others calm.
+ * Tracks the last observed state of all clusters of this operator, so that only one cluster at a time upgrades to a new
+ * image. The controller plans and records the state without awaiting in between, so two clusters never both see the
+ * other as idle.
  */
 
-/** `aside`: it has no members that serve, by intent or not yet, and nobody waits for it. */
+/**
+ * `calm`: healthy and not updating. `aside`: suspended, being deleted or not formed yet; no other cluster waits for it.
+ */
 export type Standing = 'calm' | 'updating' | 'unhealthy' | 'aside';
 
 export class Fleet {
@@ -17,7 +20,10 @@ export class Fleet {
     this.#standings.delete(cluster);
   }
 
-  /** Are `others` all calm? One that was not looked at since this operator leads may be anything. */
+  /**
+   * Returns true if none of `others` is updating or unhealthy. A cluster that this leader has not reconciled yet counts
+   * as unhealthy.
+   */
   isCalm(others: readonly string[]): boolean {
     return others.every((other) => ['calm', 'aside'].includes(this.#standings.get(other) ?? ''));
   }

@@ -17,7 +17,7 @@ const CLOSED = '2026-01-04T06:00:00.000Z';
 const LARGER = { resources: { limits: { memory: '2Gi' } } };
 const ROLLOUT = [`restart-pod ${REPLICA}-0`, `hand-over ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];
 
-test('a change that restarts members waits, and the status says who and until when', () => {
+test('a change that restarts members is deferred, and the status lists the members and the start time', () => {
   const looks = new Looks(WINDOW).write(LARGER);
   expect(looks.look().events).toMatchObject([{ reason: 'ChangeWaits' }]);
   const { status, events } = looks.look();
@@ -31,7 +31,7 @@ test('a change that restarts members waits, and the status says who and until wh
   expect([status.phase, reasonOf(status, 'Reconciling')]).toEqual(['available', '']);
 });
 
-test('what begins in the window goes on after it; the next change waits for the next one', () => {
+test('a rollout that starts in the window continues after it, and the next change waits for the next window', () => {
   const looks = new Looks(WINDOW).write(LARGER);
   looks.now = OPENS;
   looks.look();
@@ -41,7 +41,7 @@ test('what begins in the window goes on after it; the next change waits for the 
   expect(looks.deeds).toEqual(ROLLOUT);
 });
 
-test('what could not begin in the window does not begin after it', () => {
+test('a rollout that could not start in the window does not start after it', () => {
   const looks = new Looks(WINDOW).write(LARGER).setPod(LOG, { ready: false });
   looks.now = OPENS;
   expect(looks.settle().pendingUpdates?.waitingFor).toBe('MembersHealthy');
@@ -50,14 +50,14 @@ test('what could not begin in the window does not begin after it', () => {
   expect(looks.deeds).toEqual([]);
 });
 
-test.each([-1, 0, 1, 2, 3])('apply-now lets one change through (crash in look %i)', (at) => {
+test.each([-1, 0, 1, 2, 3])('apply-now releases only one change (crash in reconcile %i)', (at) => {
   const looks = new Looks(WINDOW).write(LARGER, { 'apply-now': '@1' });
   expect(looks.settle(at).commands).toMatchObject([{ result: 'Done' }]);
   looks.write({}, { 'apply-now': '@1' }).settle();
   expect(looks.deeds).toEqual(ROLLOUT);
 });
 
-test('apply-now for a change upgrades no cluster that has turned upgrades off', () => {
+test('apply-now for a spec change does not upgrade a cluster that has disabled upgrades', () => {
   const looks = new Looks({ ...WINDOW, autoMinorVersionUpgrade: false });
   const { observed } = looks;
   looks.observed = { ...observed, operator: { ...observed.operator, image: 'holdfast:2' } };
@@ -65,14 +65,14 @@ test('apply-now for a change upgrades no cluster that has turned upgrades off', 
   expect(looks.write(LARGER, { 'apply-now': '@2' }).settle().effective?.image).toBe('holdfast:2');
 });
 
-test('what waits can be taken back without a trace', () => {
+test('reverting a deferred change restores the previous status', () => {
   const looks = new Looks(WINDOW);
   const before = looks.settle();
   looks.write({ image: 'mine:2', engineVersion: '7.3' }).settle();
   expect(looks.write({}).settle()).toEqual(before);
 });
 
-test('less memory is refused when the data has grown while it waited', () => {
+test('a lower memory limit is rejected if the data grew while the change was deferred', () => {
   const looks = new Looks({ ...WINDOW, ...LARGER }).write({ resources: {} });
   expect(reasonOf(looks.settle(), 'Accepted')).toBe('Accepted');
   looks.setStatus(PRIMARY, { memoryBytes: 2 ** 30, maxmemoryBytes: 2 ** 31 }).now = OPENS;
@@ -85,14 +85,17 @@ test.each([
   ['has long been unready', { readySince: '2025-12-31T23:55:00Z' }, false, 1],
   ['crashes', {}, true, 1],
   ['only starts', {}, false, 0],
-])('a member that %s gets the change at once only if that may mend it', (_, pod, fails, count) => {
-  const looks = new Looks(WINDOW).write(LARGER);
-  looks.setPod(REPLICA, { ready: false, readySince: NOW, ...pod });
-  const trouble = { member: REPLICA, reason: 'ContainerFailing', message: 'OOMKilled' } as const;
-  looks.observed = { ...looks.observed, troubles: fails ? [trouble] : [] };
-  looks.settle();
-  expect(looks.deeds).toEqual([`restart-pod ${REPLICA}-0 force`].slice(0, count));
-});
+])(
+  'a member that %s is updated immediately only if the update may repair it',
+  (_, pod, fails, count) => {
+    const looks = new Looks(WINDOW).write(LARGER);
+    looks.setPod(REPLICA, { ready: false, readySince: NOW, ...pod });
+    const trouble = { member: REPLICA, reason: 'ContainerFailing', message: 'OOMKilled' } as const;
+    looks.observed = { ...looks.observed, troubles: fails ? [trouble] : [] };
+    looks.settle();
+    expect(looks.deeds).toEqual([`restart-pod ${REPLICA}-0 force`].slice(0, count));
+  },
+);
 
 test('more memory for a shard that is full does not wait', () => {
   const looks = new Looks(WINDOW).write(LARGER);
@@ -101,7 +104,7 @@ test('more memory for a shard that is full does not wait', () => {
 });
 
 test.each(['restart', 'rebuild'])(
-  'a %s does not wait, and lets no other member through',
+  'a %s is not deferred, and does not release the updates of other members',
   (name) => {
     const status = new Looks(WINDOW).write(LARGER, { [name]: `${REPLICA}@1` }).settle();
     expect(status.commands).toMatchObject([{ result: 'Done' }]);
@@ -115,7 +118,7 @@ test.each([{ tls: { secretName: 'mine' } }, { clusterMode: false }])('%j does no
   expect(looks.deeds).toEqual(ROLLOUT);
 });
 
-test('what restarts nobody does not wait', () => {
+test('changes that restart no member are not deferred', () => {
   const spec = { numReplicasPerShard: 2, parameters: { 'slowlog-max-len': '64' } };
   expect(inShort(new Looks(WINDOW).write(spec).look())).toEqual(
     expect.arrayContaining(['store-settings 2', 'apply StatefulSet shop-0001-003']),

@@ -1,6 +1,6 @@
 /**
- * Where the spec names a `maintenanceWindow`, changes that restart members wait for it, or for `apply-now`. One that
- * was let through goes on to its end (status.pendingUpdates.begun), and repairs never wait. Pure.
+ * Defers changes that restart members until the spec's `maintenanceWindow` opens or `apply-now` is requested. A rollout
+ * that has started runs to completion (`status.pendingUpdates.begun`), and repairs are never deferred. Pure.
  */
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -23,7 +23,7 @@ import {
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 
-/** From this part of `maxmemory` on, writes are refused or about to be. */
+/** The fraction of `maxmemory` at which writes are refused or soon will be. */
 const FULL = 0.95;
 
 /** @param now RFC 3339 */
@@ -35,12 +35,12 @@ export function holdsChangesBack(view: ClusterView, now: string): boolean {
   if (context.spec.paused) return true;
   if (newCommands(view).some(({ name }) => name === 'apply-now')) return false;
   if (relievesMemory(view) || changesAccess(view)) return false;
-  // What cannot begin in the window would otherwise begin at any time after it.
+  // Release the change only if it can start now. Otherwise it could start at any time after the window.
   const canBegin = areHealthy(view, strandedShards(view, now));
   return !(canBegin && isOpen(intent.maintenanceWindow, now));
 }
 
-/** Will members be restarted for the spec? Volumes that grow count: more memory for keys may follow. */
+/** Returns true if the spec requires restarts. Volume expansion counts, because a higher `maxmemory` may follow. */
 export function hasChangesAhead(view: ClusterView): boolean {
   if (growingClaims(view).length + outgrownVolumes(view).length > 0) return true;
   return view.members.some(
@@ -49,7 +49,10 @@ export function hasChangesAhead(view: ClusterView): boolean {
   );
 }
 
-/** Clients are given another CA at once, and cannot do with members of both modes: members must not lag for days. */
+/**
+ * Returns true if the serving certificate or the cluster mode changes. Such a change cannot wait for days: clients get
+ * the new CA immediately, and cannot use members of both modes.
+ */
 function changesAccess(view: ClusterView): boolean {
   return view.members.some((member) => {
     const live = liveSet(view, member);
@@ -65,7 +68,7 @@ function certificateOf(set: KubeObject): string {
   return stringAt(volume, 'secret', 'secretName');
 }
 
-/** More memory for a shard that has run out of it is a repair. A cache is always full. */
+/** More memory for a full shard counts as a repair, except with an `allkeys-*` policy, where full memory is normal. */
 function relievesMemory({ context, shards, memory }: ClusterView): boolean {
   if ((context.spec.parameters['maxmemory-policy'] ?? '').startsWith('allkeys-')) return false;
   return shards.some(({ primary }) => {
@@ -75,7 +78,7 @@ function relievesMemory({ context, shards, memory }: ClusterView): boolean {
 }
 
 /**
- * Does the member get its new template whatever the window says? It does not run as it is, or is half-way.
+ * Returns true if the member is updated regardless of the window, because it is failing or its update has started.
  *
  * @param now RFC 3339
  */

@@ -1,4 +1,7 @@
-/** `status.pendingUpdates`: the members that are on their way, else what waits, for what, and until when. Pure. */
+/**
+ * Builds `status.pendingUpdates`: the members that are being updated or, if none, the deferred updates with their
+ * reason and start time. Pure.
+ */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { isOpen, nextOpening } from '#operator/topology/windows.ts';
 import type { Findings } from '#operator/controllers/memorycluster/status/conditions.ts';
@@ -8,7 +11,7 @@ import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/und
 
 type Pending = NonNullable<MemoryClusterStatus['pendingUpdates']>;
 
-/** As many as the schema of `pendingUpdates.members` admits; the others come when these have changed. */
+/** The schema's limit for `pendingUpdates.members`. Further members are listed as these are updated. */
 const MOST_PENDING = 500;
 
 /** @param now RFC 3339 */

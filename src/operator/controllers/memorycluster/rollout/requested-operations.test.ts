@@ -1,4 +1,7 @@
-/** restart and rebuild: each member once, one at a time, whatever becomes of the operator, never past a majority. */
+/**
+ * Tests requested restarts and rebuilds: each member once and one at a time, across operator crashes, without losing a
+ * majority.
+ */
 import { expect, test } from 'vitest';
 import { commandEvents } from '#operator/controllers/memorycluster/commands.ts';
 import {
@@ -12,22 +15,25 @@ import { reasonOf } from '#operator/controllers/memorycluster/testing/observatio
 const CRASHES = [-1, 0, 1, 2, 3, 4, 5, 6, 7, 8];
 const ILL = { ready: false };
 
-test.each(CRASHES)('restart takes each member once, the primary last (crash in look %i)', (at) => {
-  const looks = new Looks().write({}, { restart: '@1' });
-  const status = looks.settle(at);
-  expect(looks.deeds).toEqual([
-    `restart-pod ${LOG}-0`,
-    `restart-pod ${REPLICA}-0`,
-    `hand-over ${PRIMARY}`,
-    `restart-pod ${PRIMARY}-0`,
-  ]);
-  expect(status.commands).toMatchObject([{ name: 'restart', token: '1', result: 'Done' }]);
-  expect(status.runningCommands).toBeUndefined();
-  expect(reasonOf(status, 'Reconciling')).toBe('');
-});
+test.each(CRASHES)(
+  'restart restarts each member once, the primary last (crash in reconcile %i)',
+  (at) => {
+    const looks = new Looks().write({}, { restart: '@1' });
+    const status = looks.settle(at);
+    expect(looks.deeds).toEqual([
+      `restart-pod ${LOG}-0`,
+      `restart-pod ${REPLICA}-0`,
+      `hand-over ${PRIMARY}`,
+      `restart-pod ${PRIMARY}-0`,
+    ]);
+    expect(status.commands).toMatchObject([{ name: 'restart', token: '1', result: 'Done' }]);
+    expect(status.runningCommands).toBeUndefined();
+    expect(reasonOf(status, 'Reconciling')).toBe('');
+  },
+);
 
 test.each(CRASHES)(
-  'rebuild hands over, and deletes the old claim last (crash in look %i)',
+  'rebuild switches over first and deletes the old claim last (crash in reconcile %i)',
   (at) => {
     const looks = new Looks({ storage: { reclaimPolicy: 'Delete' } });
     const status = looks.write({}, { rebuild: `${PRIMARY}@1` }).settle(at);
@@ -41,7 +47,7 @@ test.each(CRASHES)(
   },
 );
 
-test('a rebuild has not ended, and the old claim stays, until the new disk votes', () => {
+test('a rebuild continues, and the old claim is kept, until the member on the new disk is a voter', () => {
   const looks = new Looks({ storage: { reclaimPolicy: 'Delete' } }).write(
     {},
     { rebuild: `${LOG}@1` },
@@ -52,7 +58,7 @@ test('a rebuild has not ended, and the old claim stays, until the new disk votes
   expect(reasonOf(status, 'Reconciling')).toBe('Rebuilding');
 });
 
-test('an order names members and shards, and is written down before anything is done', () => {
+test('a request can name members and shards, and is written to the status before any action', () => {
   const looks = new Looks({ numShards: 2 }).write({}, { restart: `0002, ${LOG}@1` });
   const { runningCommands = [] } = looks.look().status;
   expect(runningCommands[0].members.map(({ name }) => name)).toEqual([
@@ -78,7 +84,7 @@ test.each([
   ['rebuild', `${REPLICA}@1`, [LOG, REPLICA], 'cannot spare'],
   ['failover', '0002@1', [], 'no shard or data member'],
   ['failover', `${LOG}@1`, [], 'no shard or data member'],
-])('%s=%s with %j unhealthy is refused for good', (name, value, ill, words) => {
+])('%s=%s with %j unhealthy is refused permanently', (name, value, ill, words) => {
   const looks = new Looks().write({}, { [name]: value });
   for (const member of ill) looks.setPod(member, ILL);
   looks.look();
@@ -92,7 +98,7 @@ test.each([
 });
 
 test.each(['restart', 'rebuild'])(
-  '%s takes an unhealthy member when the others are well',
+  '%s of an unhealthy member proceeds if the others are healthy',
   (name) => {
     const looks = new Looks().write({}, { [name]: `${REPLICA}@1` }).setPod(REPLICA, ILL);
     expect(looks.settle().commands).toMatchObject([{ result: 'Done' }]);
@@ -104,7 +110,7 @@ test.each([
   ['restart', 1],
   ['rebuild', 1],
   ['rebuild', 2],
-])('a %s waits when the majority is lost after %i looks', (name, count) => {
+])('a %s waits if the majority is lost after %i reconciles', (name, count) => {
   const looks = new Looks().write({}, { [name]: `${REPLICA}@1` });
   for (let at = 0; at < count; at++) looks.look();
   const before = [...looks.deeds];
@@ -113,7 +119,7 @@ test.each([
   expect(looks.setPod(LOG, { ready: true }).settle().commands).toMatchObject([{ result: 'Done' }]);
 });
 
-test('a restart and a rebuild at once never take two members', () => {
+test('a simultaneous restart and rebuild never stop two members at once', () => {
   const looks = new Looks().write({}, { restart: '@1', rebuild: `${REPLICA}@1` });
   for (let at = 0; at < 16; at++) {
     looks.look();
@@ -123,7 +129,7 @@ test('a restart and a rebuild at once never take two members', () => {
   expect(looks.settle().commands).toMatchObject([{ result: 'Done' }, { result: 'Done' }]);
 });
 
-test('an order rests while the cluster is paused, and ends when its annotation is removed', () => {
+test('a request is on hold while the cluster is paused, and ends when its annotation is removed', () => {
   const looks = new Looks().write({}, { restart: '@1' });
   looks.look();
   looks.look();
@@ -132,7 +138,7 @@ test('an order rests while the cluster is paused, and ends when its annotation i
   expect(looks.deeds).toEqual([`restart-pod ${LOG}-0`]);
 });
 
-test('a token that is too long for the status is run once, too', () => {
+test('a token that is too long for the status also runs only once', () => {
   const looks = new Looks();
   for (const end of 'ab') looks.write({}, { restart: `${LOG}@${'x'.repeat(63)}${end}` }).settle();
   expect(looks.settle().commands.map(({ token }) => token.length)).toEqual([63, 63]);

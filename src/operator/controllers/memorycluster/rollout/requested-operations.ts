@@ -1,10 +1,10 @@
 /**
- * The commands that take many looks: `holdfast.dev/restart: "<members or shards, none for all>@<token>"` and
+ * Plans the commands that span many reconciles: `holdfast.dev/restart: "<members or shards, none for all>@<token>"` and
  * `holdfast.dev/rebuild: "<member>@<token>"`. Pure.
  *
- * An order is first written to status.runningCommands, with the uid of each pod or claim that is to go, and only what
- * is read from there is carried out. So whichever operator looks goes on with it, and nothing goes twice. Members get
- * their turns from rollout.ts, as for any change.
+ * A requested operation is first written to `status.runningCommands`, with the UID of each pod or claim to delete. Only
+ * operations that are read back from that field are executed. Any operator instance can therefore resume one, and
+ * nothing is deleted twice. rollout.ts orders the restarts, as for any other change.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
@@ -21,16 +21,17 @@ import { canSpare } from '#operator/controllers/memorycluster/membership/removab
 type Order = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 
 export interface OrdersPlan {
-  /** With the members that are not back yet. */
+  /** The running operations, each with its unfinished members. */
   readonly running: readonly Order[];
   readonly ended: readonly EndedCommand[];
-  /** Members whose pods are still to go. */
+  /** Members whose pods still have to be deleted. */
   readonly restarts: ReadonlySet<string>;
-  /** The claim that is still to be left behind. */
+  /** The claim that still has to be retired. */
   readonly rebuild: { readonly member: Member; readonly claim: KubeObject } | undefined;
 }
 
-const WITHDRAWN = 'Withdrawn: the annotation was changed; a member that has begun goes on';
+const WITHDRAWN =
+  'Withdrawn: the annotation was changed; a member that has already started will finish';
 
 export function planOrders(view: ClusterView): OrdersPlan {
   const before = view.observed.previous?.runningCommands ?? [];
@@ -80,7 +81,7 @@ function newestClaim(view: ClusterView, member: Member): KubeObject | undefined 
   return claimOf(view.observed, member, view.claimGenerations.get(member.name) ?? 1);
 }
 
-/** Of what the command takes from the member, if it has that. */
+/** Returns the UID of the pod (restart) or claim (rebuild) that the command replaces, if it exists. */
 function uidOf(view: ClusterView, command: string, member: Member): string | undefined {
   return command === 'restart'
     ? view.observed.members.get(member.name)?.pod?.uid
@@ -96,19 +97,20 @@ function isBack(view: ClusterView, command: string, member: Member, uid: string)
   return view.shards.find(({ name }) => name === member.shard)?.membership?.step === 'settled';
 }
 
-/** The order, or why it is refused. */
+/** Returns the operation to record, or the reason for refusing it. */
 function takeUp(view: ClusterView, { name, token, argument }: GivenCommand): Order | string {
   if (view.context.spec.suspend) return 'the cluster is suspended';
   if (!hasServed(view.observed.previous)) return 'the cluster is not formed yet';
   const all = stayingMembers(view);
   const known = andMore(all.map((member) => member.name));
   if (name === 'rebuild' && !all.some((member) => member.name === argument)) {
-    return `rebuild needs the name of one member: ${known}`;
+    return `rebuild requires the name of one member: ${known}`;
   }
   const words = new Set(argument.split(',').map((word) => word.trim()));
   const names = new Set(all.flatMap((member) => [member.name, member.shard]));
   const [unknown] = argument === '' ? [] : words.difference(names);
-  if (unknown !== undefined) return `there is no member or shard "${unknown}", but ${known}`;
+  if (unknown !== undefined)
+    return `there is no member or shard "${unknown}"; the members are ${known}`;
   const chosen = all.filter(
     (one) => argument === '' || words.has(one.name) || words.has(one.shard),
   );
@@ -118,7 +120,10 @@ function takeUp(view: ClusterView, { name, token, argument }: GivenCommand): Ord
   return { name, token, members };
 }
 
-/** Unhealthy members go first, if a majority is healthy; the healthy ones need all others of their shard. */
+/**
+ * Returns why the operation is unsafe, or null. Unhealthy members go first and need a healthy majority. A healthy
+ * member needs all others in its shard to be healthy or included in the operation.
+ */
 function whyAtRisk(view: ClusterView, chosen: readonly Member[]): string | null {
   const ill = stayingMembers(view).filter(
     ({ name }) => !isHealthy(view.observed.members.get(name)),
@@ -130,8 +135,9 @@ function whyAtRisk(view: ClusterView, chosen: readonly Member[]): string | null 
       : others.every((other) => chosen.includes(other));
     if (mayGo) continue;
     const names = andMore(others.map(({ name }) => name));
-    const why = others.length === 0 ? 'the others are no majority' : `not healthy: ${names}`;
-    return `shard ${member.shard} cannot spare ${member.name} now; ${why}`;
+    const why =
+      others.length === 0 ? 'the other members are not a majority' : `not healthy: ${names}`;
+    return `shard ${member.shard} cannot safely stop ${member.name} now; ${why}`;
   }
   return null;
 }

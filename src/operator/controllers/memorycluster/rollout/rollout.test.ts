@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Looks, PRIMARY, REPLICA } from '#operator/controllers/memorycluster/testing/reconciles.ts';
 import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 
-test('Reconciling lasts until the last member is back, and does not come for a later fault', () => {
+test('Reconciling lasts until the last member is ready, and is not set again by a later fault', () => {
   const looks = new Looks().write({ resources: { limits: { memory: '1Gi' } } });
   for (let at = 0; at < 4; at++) looks.look();
   expect(looks.deeds.at(-1)).toBe(`restart-pod ${PRIMARY}-0`);
@@ -14,7 +14,7 @@ test('Reconciling lasts until the last member is back, and does not come for a l
   }
 });
 
-test('a member that was replaced is waited for until its pod is ready', () => {
+test('Reconciling lasts until the pod of a replaced member is ready', () => {
   const looks = new Looks().setPod(REPLICA, { ready: false });
   looks.setStatus(REPLICA, { memberId: 'new' }).look();
   const voting = looks.setStatus(REPLICA, { memberId: `id-${REPLICA}` }).settle();

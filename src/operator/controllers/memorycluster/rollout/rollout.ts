@@ -1,4 +1,7 @@
-/** The members' turns: who is restarted next for its new template or by order, and roles on pods. Pure. */
+/**
+ * Plans rolling restarts: which member restarts next, for a new pod template or on request. Also updates the role
+ * labels of pods. Pure.
+ */
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import { nextRolloutStep } from '#operator/topology/rollout.ts';
 import type { RolloutMember } from '#operator/topology/rollout.ts';
@@ -24,17 +27,17 @@ export interface RolloutPlan {
   readonly events: readonly EventInput[];
   /** Members that still have to be restarted, for status. */
   readonly outdated: readonly string[];
-  /** Members that were, and are not back yet. */
+  /** Members that were restarted and are not healthy yet. */
   readonly returning: readonly string[];
-  /** Do changes wait for the maintenance window? */
+  /** True if changes are deferred until the maintenance window. */
   readonly holdsBack: boolean;
-  /** Members whose new template does. */
+  /** Members whose new template is deferred. */
   readonly held: readonly string[];
-  /** What the rollout waits for; '' when it does not. */
+  /** The reason why the rollout is waiting; '' if it is not. */
   readonly waitingFor: string;
-  /** Restarts are under way and get on: no slots are to move. */
+  /** True if restarts are making progress, which pauses slot migration. */
   readonly holdsSlots: boolean;
-  /** Shards that it does not wait for. */
+  /** Shards that the rollout does not wait for. */
   readonly stranded: ReadonlySet<string>;
 }
 
@@ -44,7 +47,7 @@ const NOTHING: Turn = { actions: [], events: [], waitingFor: '' };
 const UNTIL_HEALTHY: Turn = { ...NOTHING, waitingFor: 'MembersHealthy' };
 
 /**
- * @param ordered members that a person wants restarted
+ * @param ordered members whose restart an administrator requested
  * @param now RFC 3339
  */
 export function planRollout(
@@ -53,7 +56,7 @@ export function planRollout(
   now: string,
 ): RolloutPlan {
   const holdsBack = holdsChangesBack(view, now);
-  // Who is to leave is restarted no more.
+  // Leaving members are not restarted.
   const existing = (view.context.spec.suspend ? [] : view.members).filter(
     (member) => member.leaving !== true && liveSet(view, member) !== undefined,
   );
@@ -65,7 +68,7 @@ export function planRollout(
   const stranded = strandedShards(view, now);
   const awaited = existing.filter(({ shard }) => !stranded.has(shard));
   const isRepair = ({ name }: Member): boolean => !isHealthy(view.observed.members.get(name));
-  // A new template may mend a shard without a majority. An order does not, and an empty disk makes it worse.
+  // A new template may repair a shard without a majority. A requested restart cannot, and an empty disk makes it worse.
   const mayGo = (member: Member): boolean =>
     (due.has(member) && !givesUpDisk(view, member)) || canSpare(view, member);
   const going = new Set(
@@ -90,7 +93,7 @@ export function planRollout(
   };
 }
 
-/** It runs on a disk that counts, and would come back with an empty one. */
+/** Returns true if the member is running on its old claim and would restart with an empty disk. */
 function givesUpDisk(view: ClusterView, member: Member): boolean {
   const pod = view.observed.members.get(member.name)?.pod ?? null;
   return pod !== null && pod.ip !== '' && pod.claim !== wantedClaim(view, member);
@@ -133,7 +136,7 @@ function nextTurn(view: ClusterView, { existing, going, ordered }: Queue, now: s
   const member = existing.find(({ name }) => name === next.member);
   if (member === undefined) return NOTHING;
   if (isHealthy(observed.members.get(member.name))) {
-    // A healthy voter is not missing while the voters change.
+    // Do not stop a healthy voter during a membership change.
     if (shards.some(({ membership }) => membership?.step === 'change')) return UNTIL_HEALTHY;
     if (areSlotsMoving(view)) return { ...NOTHING, waitingFor: 'MovingSlots' };
   }
@@ -149,7 +152,7 @@ function replicasOf(primary: Member, members: readonly Member[]): readonly Membe
   });
 }
 
-/** Writes the template, then has the pod made again from it. */
+/** Writes the template, then evicts or deletes the pod so that it is recreated from that template. */
 function restart(view: ClusterView, member: Member, isOrdered: boolean): Turn {
   const facts = view.observed.members.get(member.name);
   const wanted = wantedHash(view, member);
@@ -163,7 +166,7 @@ function restart(view: ClusterView, member: Member, isOrdered: boolean): Turn {
     return { ...NOTHING, actions };
   }
   actions.push({ type: 'restart-pod', pod: pod.name, uid: pod.uid, force: !isHealthy(facts) });
-  const note = `restarting ${pod.name} ${isOrdered ? 'as ordered' : 'for its new template'}`;
+  const note = `restarting ${pod.name} ${isOrdered ? 'as requested' : 'to apply its new pod template'}`;
   const event: EventInput = {
     type: 'Normal',
     reason: 'RestartingMember',
@@ -181,7 +184,7 @@ function handOver(view: ClusterView, member: Member): readonly Action[] {
   return [{ type: 'hand-over', member: member.name, configIndex, term, target: '', command: null }];
 }
 
-/** Roles as labels, so that the Service of the primary finds it; only what differs. */
+/** Updates the role labels that differ, so that the primary Service selects the primary's pod. */
 export function roleActions(view: ClusterView): readonly Action[] {
   return view.shards.flatMap(({ members, primary }) => {
     if (primary === undefined) return [];

@@ -15,13 +15,13 @@ const IN_WINDOW = '2026-01-04T05:30:00.000Z';
 const LATER = '2026-01-04T06:00:00.000Z';
 const window = { maintenanceWindow: 'sun:05:00-sun:06:00' };
 
-/** A cluster that serves from before the operator was upgraded. */
+/** Returns a serving cluster that was created before the operator was upgraded. */
 function upgraded(spec: object = window, input: ClusterInput = {}): Observed {
   const base = serving({ ...input, spec });
   return { ...base, operator: { ...base.operator, image: 'holdfast:2', version: '0.2.0' } };
 }
 
-test('out of its window a cluster keeps its image, and says what waits', () => {
+test('outside its window a cluster keeps its image and reports the pending upgrade', () => {
   const observed = upgraded();
   const result = plan(observed, LATER);
   expect(news(result)).toEqual([]);
@@ -39,7 +39,7 @@ test('out of its window a cluster keeps its image, and says what waits', () => {
   );
 });
 
-test('in its window a cluster follows the operator: first the pin, then one member at a time', () => {
+test("in its window a cluster pins the operator's image, then restarts one member at a time", () => {
   const observed = upgraded();
   const first = plan(observed, IN_WINDOW);
   expect(news(first)).toEqual([]);
@@ -51,7 +51,7 @@ test('in its window a cluster follows the operator: first the pin, then one memb
   expect(second.standing).toBe('updating');
 });
 
-test('a cluster without a window has one of its own, so an upgrade never restarts all at once', () => {
+test('a cluster without a window gets a default one, so that an upgrade never restarts all clusters at once', () => {
   const { status } = plan(upgraded({}), LATER);
   expect(status.effective?.maintenanceWindow).toMatch(/^[a-z]{3}:\d\d:00-[a-z]{3}:\d\d:00$/);
 });
@@ -59,7 +59,7 @@ test('a cluster without a window has one of its own, so an upgrade never restart
 test.each([
   ['autoMinorVersionUpgrade: false', { ...window, autoMinorVersionUpgrade: false }],
   ['an image of its own', { ...window, image: 'mine:1' }],
-])('%s: the image stays, and nothing waits', (_, spec) => {
+])('%s: the image is unchanged and no update is pending', (_, spec) => {
   const observed = upgraded(spec);
   const { status } = plan(observed, IN_WINDOW);
   expect(status.effective?.image).toBe(observed.previous?.effective?.image);
@@ -72,7 +72,7 @@ test('a paused cluster keeps its image', () => {
   expect(status.effective?.image).toBe('holdfast:1');
 });
 
-test('nobody follows an older operator, also not by command', () => {
+test("a cluster is never downgraded to an older operator's image, even with apply-now", () => {
   const annotations = { 'holdfast.dev/apply-now': '@1' };
   for (const input of [{}, { annotations }]) {
     const observed = upgraded(window, input);
@@ -96,7 +96,7 @@ test('a cluster waits until its own members and all other clusters are healthy',
   });
 });
 
-test('the annotation apply-now waits for nothing, and is carried out once', () => {
+test('the apply-now annotation upgrades immediately and runs once', () => {
   const annotations = { 'holdfast.dev/apply-now': '@42' };
   const observed = { ...upgraded(window, { annotations }), othersCalm: false };
   const before = { ...observed, previous: { ...observed.previous, commands: [] } } as Observed;
@@ -109,12 +109,12 @@ test('the annotation apply-now waits for nothing, and is carried out once', () =
   expect(settled.status.commands).toEqual(status.commands);
 });
 
-test('apply-now with nothing to apply says so, and is not kept for the next upgrade', () => {
+test('apply-now without a pending update ends with NothingToApply and is not kept for the next upgrade', () => {
   const { status } = plan(serving({ annotations: { 'holdfast.dev/apply-now': '42' } }), LATER);
   expect(status.commands).toMatchObject([{ token: '42', result: 'NothingToApply' }]);
 });
 
-test('a command stays known as run, however many of another name follow', () => {
+test('the last run of a command stays in the status, however many other commands follow', () => {
   const run = (name: string, token: string) => ({ name, token, result: 'Done', time: LATER });
   const failovers = Array.from({ length: 12 }, (_, at) => run('failover', String(at)));
   const kept = lastCommands([run('apply-now', '1'), ...failovers]);
@@ -132,7 +132,7 @@ test('a command stays known as run, however many of another name follow', () => 
   ]);
 });
 
-test('one cluster at a time: the others are calm when each was seen to be', () => {
+test('a cluster may upgrade only after every other cluster was observed to be idle', () => {
   const fleet = new Fleet();
   expect(fleet.isCalm([])).toBe(true);
   expect(fleet.isCalm(['app/a'])).toBe(false);

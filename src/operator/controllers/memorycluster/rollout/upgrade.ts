@@ -1,7 +1,7 @@
 /**
- * Does the cluster follow the operator to its image? The choice is a pin in status.effective.image and nothing else:
- * the next look finds it there, and the members get their turns as after any change. So an upgrade that has begun
- * goes on, whatever window or operator there is by then. Pure.
+ * Decides when a cluster upgrades to the operator's image. The decision only pins the image in
+ * `status.effective.image`. The next reconcile reads it there and starts a normal rollout, so a started upgrade
+ * continues even if the window closes or the operator changes. Pure.
  */
 import { compareVersions } from '#operator/topology/versions.ts';
 import { isOpen } from '#operator/topology/windows.ts';
@@ -18,13 +18,13 @@ import { hasServed } from '#operator/controllers/memorycluster/backups/restore.t
 import type { RolloutPlan } from './rollout.ts';
 
 export interface UpgradePlan {
-  /** What the members shall run from the next look on. */
+  /** The image that the members should run from the next reconcile on. */
   readonly image: string;
-  /** The image that waits; '' when none does. */
+  /** The image of a deferred upgrade; '' if there is none. */
   readonly pending: string;
-  /** What it waits for; '' when it does not. */
+  /** Why the upgrade is deferred; '' if it is not. */
   readonly waitingFor: string;
-  /** The command apply-now, when this plan carries it out. */
+  /** The `apply-now` command, if this plan executes it. */
   readonly command: EndedCommand | null;
 }
 
@@ -37,13 +37,13 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   const { image, version } = observed.operator;
   const running = [...observed.members.values()].flatMap(({ status }) => status?.version ?? []);
   if (running.length === 0) return stays;
-  // What a newer member has written, an older one may not be able to read.
+  // Never downgrade: an older member may be unable to read data that a newer one has written.
   const isOlder = running.some((other) => compareVersions(version, other) < 0);
   const command = newCommands(view).find(({ name }) => name === 'apply-now');
   const follows = image !== '' && image !== intent.image && spec.image === '' && !isOlder;
   if (command !== undefined) {
     const letsThrough = spec.maintenanceWindow !== '' && hasChangesAhead(view);
-    // An upgrade cannot be taken back: who has turned them off gets none along with a change.
+    // An upgrade cannot be reverted. If upgrades are disabled, releasing a spec change must not start one.
     const upgrades = follows && (spec.autoMinorVersionUpgrade || !letsThrough);
     const result = upgrades || letsThrough ? 'Done' : 'NothingToApply';
     return { ...stays, ...(upgrades ? { image } : {}), command: { ...command, result } };

@@ -1,4 +1,4 @@
-/** The CAs of a cluster that is deleted and made again with the same name. */
+/** Tests the CAs of a cluster that is deleted and recreated with the same name. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -51,7 +51,7 @@ function owners(path: string): readonly string[] {
   return (secret(path).metadata.ownerReferences ?? []).map(({ uid }) => uid);
 }
 
-/** As Kubernetes does with what has other owners besides. */
+/** Deletes the cluster like the garbage collector does: a Secret that has other owners is kept. */
 function deleteCluster(): void {
   server.remove(SECRETS, 'shop-peer-ca');
   const { metadata, ...rest } = secret(CLIENT_CA);
@@ -65,7 +65,7 @@ async function makeFirst(): Promise<void> {
   await store.keepClientCa(shop('uid-1'), [CLAIM]);
 }
 
-test('who adopts the claims has the CA that clients know; it still lives as long as they do', async () => {
+test('a cluster that adopts the claims reuses the client CA, and the claims remain its owners', async () => {
   await makeFirst();
   const before = stringAt(secret(CLIENT_CA), 'data', 'tls.crt');
   expect(owners(CLIENT_CA)).toEqual(['uid-1', CLAIM.uid]);
@@ -75,7 +75,7 @@ test('who adopts the claims has the CA that clients know; it still lives as long
   expect(owners(CLIENT_CA)).toEqual(['uid-2', CLAIM.uid]);
 });
 
-test('who begins empty waits until the CA of before has gone with its claims', async () => {
+test('a cluster that starts empty waits until the old client CA is deleted with its claims', async () => {
   await makeFirst();
   deleteCluster();
   await expect(store.makeCa(shop('uid-2'), 'client', '')).rejects.toMatchObject({
@@ -86,7 +86,7 @@ test('who begins empty waits until the CA of before has gone with its claims', a
   expect(owners(CLIENT_CA)).toEqual(['uid-2']);
 });
 
-test('a peer CA that was made before the id was named takes it over', async () => {
+test('an existing peer CA is annotated with a cluster ID that is specified later', async () => {
   await store.makeCa(shop('uid-1'), 'peer', '');
   const before = stringAt(secret(PEER_CA), 'data', 'tls.crt');
   await store.makeCa(shop('uid-1'), 'peer', CLUSTER_ID);
