@@ -1,6 +1,7 @@
 /**
- * The operator's process: arguments, logs, metrics and probes on one plain port, and the end: on SIGTERM it
- * drains and gives its Lease up; when leadership is lost it exits non-zero at once, because another leads.
+ * The operator's entry point. Parses arguments, sets up logging, and serves metrics and probes on one HTTP port. On
+ * SIGTERM it drains its work and releases its Lease. If it loses leadership, it exits immediately with a non-zero code,
+ * because another replica may be the leader.
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -16,7 +17,7 @@ import { errorMessage } from '#kube/errors.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 import type { NodeTypes } from '#operator/resources/memory.ts';
 
-/** No answer from the API server for this long, and the process is of no use. */
+/** The liveness probe fails if the API server has not responded for this long. */
 const SILENT_MS = 600_000;
 
 const { values } = parseArgs({
@@ -45,7 +46,7 @@ if (values.version) {
 const log = pino({ level: values['log-level'], base: null });
 const namespace = process.env['POD_NAMESPACE'] ?? '';
 const identity = process.env['POD_NAME'] ?? `${hostname()}-${process.pid}`;
-// Kubernetes replaces $(NAME) itself; outside of it the variable may be missing.
+// Kubernetes expands $(NAME) itself. Outside Kubernetes, the variable may be unset.
 const leaseNamespace = values['leader-election-namespace'] || namespace || 'default';
 const metrics = new Metrics({ processMetrics: true });
 
@@ -103,11 +104,11 @@ function readVersion(): string {
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version;
 }
 
-/** 'none': members name no id, and get the one that Kubernetes gives to their namespace. */
+/** With 'none', member pods set no user ID and get the one that Kubernetes assigns to their namespace. */
 function userIdOf(value: string): number | null {
   if (value === 'none') return null;
   if (!/^[1-9]\d{0,9}$/.test(value)) {
-    log.fatal({ value }, '--run-as-user must be none or the number of a user other than root');
+    log.fatal({ value }, '--run-as-user must be "none" or a numeric user ID other than 0');
     process.exit(2);
   }
   return Number(value);
@@ -115,7 +116,7 @@ function userIdOf(value: string): number | null {
 
 function secondsOf(value: string): number {
   if (!/^\d{1,9}$/.test(value)) {
-    log.fatal({ value }, '--gone-node-seconds must be a whole number');
+    log.fatal({ value }, '--gone-node-seconds must be a non-negative integer');
     process.exit(2);
   }
   return Number(value);
@@ -130,7 +131,10 @@ function placeOf(value: string): BackupPlace | null {
   } catch (error) {
     reason = errorMessage(error);
   }
-  log.fatal({ value, reason }, '--backups must be what spec.backups of a cluster may be, as JSON');
+  log.fatal(
+    { value, reason },
+    "--backups must be JSON in the format of a MemoryCluster's spec.backups",
+  );
   return process.exit(2);
 }
 
@@ -147,7 +151,7 @@ function serve(port: number): Server {
       case '/readyz':
         answer(
           operator.ready && !ending ? 200 : 503,
-          operator.ready ? 'ok\n' : 'caches are filling\n',
+          operator.ready ? 'ok\n' : 'caches are not synced yet\n',
         );
         return;
       case '/metrics':

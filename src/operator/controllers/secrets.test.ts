@@ -19,7 +19,7 @@ function secret(ownerUid: string, text = 'x'): KubeObject {
   };
 }
 
-/** A server with one Secret (or none), a clock, and how often it was asked. */
+/** Returns a reader over a fake server with at most one Secret, a fake clock and a request counter. */
 function world(present: KubeObject | null) {
   const state = { present, nowMs: 0, asked: 0 };
   const client = {
@@ -32,7 +32,7 @@ function world(present: KubeObject | null) {
   return { state, reader: new SecretReader(client, () => state.nowMs) };
 }
 
-test('a Secret is read once in its time', async () => {
+test('a Secret is cached until its maximum age', async () => {
   const { state, reader } = world(secret('u1'));
   for (let i = 0; i < 3; i++) await reader.read('app', 'shop-tls', 1000);
   expect(state.asked).toBe(1);
@@ -41,14 +41,14 @@ test('a Secret is read once in its time', async () => {
   expect(state.asked).toBe(2);
 });
 
-test('that a Secret is not there is not remembered', async () => {
+test('a missing Secret is not cached', async () => {
   const { state, reader } = world(null);
   expect(await reader.read('app', 'shop-tls', 1000)).toBeNull();
   state.present = secret('u1', 'found');
   expect(secretText(await reader.read('app', 'shop-tls', 1000), 'key')).toBe('found');
 });
 
-test('the Secret of a predecessor of the same name does not count, also when it is kept', async () => {
+test('the Secret of an earlier cluster with the same name is ignored, even if it is cached', async () => {
   const { state, reader } = world(secret('old'));
   expect(await reader.readOwned('app', 'shop-tls', 'old')).not.toBeNull();
   expect(await reader.readOwned('app', 'shop-tls', 'new')).toBeNull();

@@ -1,7 +1,7 @@
 /**
- * Secrets by name. The operator may get them but not list or watch them, so they are read when needed and
- * kept for a while: ours for long (nobody else writes them, a deleted one is found on the next read), those
- * that users refer to for as long as a rotation may take to be noticed. Whoever reads keeps looking.
+ * Reads Secrets by name and caches them. The operator may get Secrets but not list or watch them, so callers must poll.
+ * Its own Secrets are cached for a long time: nothing else writes them, and a deletion is noticed at the next read. A
+ * Secret that a user references is cached briefly, which limits how long a rotation goes unnoticed.
  */
 import { ownedBy } from '#kube/apply.ts';
 import type { KubeClient } from '#kube/client.ts';
@@ -9,7 +9,7 @@ import { isNotFound } from '#kube/errors.ts';
 import { isRecord } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 
-/** How long a read is good for. */
+/** Maximum cache ages. */
 export const OWN_SECRET_MS = 300_000;
 export const REFERENCED_SECRET_MS = 20_000;
 
@@ -28,11 +28,11 @@ export class SecretReader {
     this.#nowMs = nowMs;
   }
 
-  /** The Secret, read at most `maxAgeMs` ago; null when there is none. */
+  /** Returns the Secret as read at most `maxAgeMs` ago, or null if it does not exist. */
   async read(namespace: string, name: string, maxAgeMs: number): Promise<KubeObject | null> {
     const key = `${namespace}/${name}`;
     const entry = this.#entries.get(key);
-    // What is not there may be there in a moment: absence is not remembered.
+    // A missing Secret may be created at any moment, so its absence is not cached.
     const kept = entry?.object ?? null;
     if (entry !== undefined && kept !== null && this.#nowMs() - entry.readAtMs < maxAgeMs)
       return kept;
@@ -48,8 +48,8 @@ export class SecretReader {
   }
 
   /**
-   * A Secret that belongs to the object `ownerUid`; null when there is none, or another's. What is kept of a
-   * predecessor of the same name does not count.
+   * Returns the Secret if the object `ownerUid` owns it, otherwise null. A cached Secret of an earlier owner with the
+   * same name is read again.
    */
   async readOwned(namespace: string, name: string, ownerUid: string): Promise<KubeObject | null> {
     const isOurs = ownedBy(ownerUid);
@@ -59,26 +59,26 @@ export class SecretReader {
     return fresh !== null && isOurs(fresh) ? fresh : null;
   }
 
-  /** What we have just written. */
+  /** Caches a Secret that the operator has just written. */
   wrote(object: KubeObject): void {
     const { namespace = '', name } = object.metadata;
     this.#entries.set(`${namespace}/${name}`, { object, readAtMs: this.#nowMs() });
   }
 
-  /** The next read asks the server. */
+  /** Drops the cached Secret, so that the next read goes to the API server. */
   forget(namespace: string, name: string): void {
     this.#entries.delete(`${namespace}/${name}`);
   }
 }
 
-/** The decoded bytes of one key of a Secret. */
+/** Returns the decoded bytes of one key of a Secret. */
 export function secretBytes(secret: KubeObject | null, key: string): Uint8Array | null {
   const data = secret?.['data'];
   const encoded = isRecord(data) ? data[key] : undefined;
   return typeof encoded === 'string' ? new Uint8Array(Buffer.from(encoded, 'base64')) : null;
 }
 
-/** The text of one key of a Secret; '' when it is not there. */
+/** Returns the text of one key of a Secret; '' if it is missing. */
 export function secretText(secret: KubeObject | null, key: string): string {
   const bytes = secretBytes(secret, key);
   return bytes === null ? '' : Buffer.from(bytes).toString('utf8');

@@ -1,4 +1,4 @@
-/** The shards of a cluster, each as its members tell of it. Pure. */
+/** Builds the view of each shard of a cluster from the status that its members report. Pure. */
 import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { identityConfigMapName, memberHost, PEER_PORT } from '#api/names.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -11,13 +11,13 @@ import { REMOVE_CLAIMS } from './storage/adoption.ts';
 import type { Observed } from './observed.ts';
 import { hasServed, type Restoration } from './backups/restore.ts';
 
-/** What the shards are seen from, besides what was observed. */
+/** The inputs to the shard views, other than the observed state. */
 export interface ShardSources {
   readonly context: ClusterContext;
   readonly clusterId: string;
   readonly planned: readonly PlannedShard[];
   readonly roster: readonly Member[];
-  /** What new shards begin with. */
+  /** The digests of the initial snapshots of new shards. */
   readonly seeds: Restoration['seeds'];
   /** RFC 3339. */
   readonly now: string;

@@ -1,4 +1,4 @@
-/** What is said of a backup while no courier is at work on it. Pure. */
+/** Computes a Snapshot's Verified and Exported conditions while no backup job is verifying or exporting it. Pure. */
 import { isEncrypted } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import type { Said } from './step.ts';
@@ -12,28 +12,29 @@ export function wholeness({ spec, status }: Snapshot, isComplete: boolean): Said
     return { status: 'False', reason: 'NotWhole', message: before.message };
   }
   return isComplete
-    ? { status: 'Unknown', reason: 'NotAsked', message: 'nobody has read the backup back' }
-    : { status: 'Unknown', reason: 'NotComplete', message: 'there is no complete backup yet' };
+    ? { status: 'Unknown', reason: 'NotAsked', message: 'verification was not requested' }
+    : { status: 'Unknown', reason: 'NotComplete', message: 'the backup is not complete yet' };
 }
 
-/** `NotYet` of a complete backup means that the file is to be written. */
+/** For a complete backup, the reason `NotYet` means that the RDB export is due. */
 export function rdbFile({ spec, status }: Snapshot, isComplete: boolean): Said<'Exported'> {
   const before = status?.conditions.find(({ type }) => type === 'Exported');
   if (status?.rdb !== undefined) {
     return { status: 'True', reason: 'Written', message: before?.message ?? '' };
   }
   if (!spec.rdb) {
-    return { status: 'Unknown', reason: 'NotAsked', message: 'nobody has asked for an RDB file' };
+    return { status: 'Unknown', reason: 'NotAsked', message: 'no RDB file was requested' };
   }
   if (!isComplete) {
-    return { status: 'Unknown', reason: 'NotYet', message: 'there is no complete backup yet' };
+    return { status: 'Unknown', reason: 'NotYet', message: 'the backup is not complete yet' };
   }
   if (status?.backups !== undefined && isEncrypted(status.backups)) {
-    const message = 'Redis could not read an RDB file that is encrypted as all in this place is';
+    const message =
+      'cannot export to an encrypted backup location: Redis cannot read an encrypted RDB file';
     return { status: 'False', reason: 'Encrypted', message };
   }
   if (before?.reason === 'Failed') {
     return { status: 'False', reason: 'Failed', message: before.message };
   }
-  return { status: 'Unknown', reason: 'NotYet', message: 'the RDB file is written next' };
+  return { status: 'Unknown', reason: 'NotYet', message: 'the RDB export is pending' };
 }

@@ -1,4 +1,4 @@
-/** A Snapshot from its creation to its end, over an API server, also with an operator that dies in between. */
+/** Tests the life cycle of a Snapshot against a fake API server, including an operator that crashes midway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseDefaultPlace } from '#api/default-location.ts';
 import { emptyCaches } from '#operator/controllers/caches.ts';
@@ -50,7 +50,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** In the server, and in the cache. */
+/** Stores an object in the API server and in the cache. */
 function put(kind: KindName, object: KubeObject): void {
   server.put(pathOf(kind, 'app'), object);
   see(kind, object.metadata.name);
@@ -60,7 +60,7 @@ function at(kind: KindName, name: string): KubeObject | undefined {
   return server.object(pathOf(kind, 'app', name));
 }
 
-/** What a watch does. */
+/** Copies an object from the API server to the cache, as a watch would. */
 function see(kind: KindName, name: string): void {
   const cache = world.caches[kind as keyof World['caches']] as World['caches']['Pod'] | undefined;
   const object = at(kind, name);
@@ -83,7 +83,7 @@ function ready(): string {
   return `${found?.reason}: ${found?.message}`;
 }
 
-/** The pod that Kubernetes makes for the Job, in the state `status`. */
+/** Creates the Job's pod with the given `status`, as Kubernetes would. */
 function pod(name: string, status: object): void {
   const job = at('Job', COURIER);
   const uid = job?.metadata.uid ?? '';
@@ -113,7 +113,7 @@ function endJob(type: string): void {
   put('Job', { ...job, status: { conditions } });
 }
 
-/** Answers for the logs of pods. */
+/** Makes the API server return `text` as the log of every pod. */
 function writeLog(text: string): void {
   server.fault = ({ path }, response) => {
     if (!path.endsWith('/log')) return null;
@@ -129,7 +129,7 @@ const REPORT = {
   manifest: { source: 'manual', startedAt: NOW, completedAt: NOW, parts: [] },
 };
 
-test('its courier has a task, a certificate of its own and no more', async () => {
+test('the backup job gets its task and its own short-lived certificate', async () => {
   await look();
   expect(ready()).toContain('Creating');
   const secret = at('Secret', COURIER);
@@ -147,7 +147,7 @@ test('its courier has a task, a certificate of its own and no more', async () =>
   });
 });
 
-test('of a cluster that names no place it goes to that of the operator', async () => {
+test("a cluster without a backup location uses the operator's default", async () => {
   const observed = serving();
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
   await look();
@@ -160,7 +160,7 @@ test('of a cluster that names no place it goes to that of the operator', async (
   expect(stringAt(at('Snapshot', 'monday'), 'status', 'backups', 's3', 'bucket')).toBe('for-all');
 });
 
-test('it is followed to its end, and cleared up behind when the result is safe', async () => {
+test("the job's progress is reported, and its objects are deleted after the result is in the status", async () => {
   await look();
   pod('pod-1', { phase: 'Running' });
   writeLog('{"type":"progress","doneBytes":5,"totalBytes":10}\n');
@@ -180,7 +180,7 @@ test('it is followed to its end, and cleared up behind when the result is safe',
   expect(server.requests).toHaveLength(length);
 });
 
-test('a report that is too long for the last words is read from the log', async () => {
+test('a report that is too long for the termination message is read from the log', async () => {
   await look();
   const text = JSON.stringify(REPORT);
   pod('pod-1', ended(0, 'Completed', text.slice(0, 60)));
@@ -190,7 +190,7 @@ test('a report that is too long for the last words is read from the log', async 
   expect(ready()).toContain('Complete');
 });
 
-test('whoever has not seen his own status yet sends no second courier', async () => {
+test('a reconcile with a stale cache does not start a second backup job', async () => {
   await look();
   pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
   endJob('Complete');
@@ -199,7 +199,7 @@ test('whoever has not seen his own status yet sends no second courier', async ()
   expect(at('Job', COURIER)?.['status']).toBeDefined();
 });
 
-test('the words of the last try are the verdict, however it ended', async () => {
+test('the status reports the error of the last attempt, however it ended', async () => {
   await look();
   const words = {
     type: 'failed',
@@ -218,7 +218,7 @@ test('the words of the last try are the verdict, however it ended', async () => 
   expect(ready()).toBe(`Failed: ${words.message}`);
 });
 
-test('a pod that cannot start says what it lacks', async () => {
+test("the status reports why the job's pod cannot start", async () => {
   await look();
   const message = 'secret "bucket-keys" not found';
   const state = { waiting: { reason: 'CreateContainerConfigError', message } };
@@ -227,7 +227,7 @@ test('a pod that cannot start says what it lacks', async () => {
   expect(ready()).toBe(`Retrying: ${message}`);
 });
 
-test('a copy needs no cluster, only the Snapshot and the two places', async () => {
+test('a copy needs only the source Snapshot and the two backup locations, not the cluster', async () => {
   const backups = { volumeClaim: { name: 'backups' } };
   const done = { completedAt: NOW, manifest: REPORT.object, backups, clusterName: 'shop' };
   const monday = at('Snapshot', 'monday');
@@ -253,7 +253,7 @@ test('a copy needs no cluster, only the Snapshot and the two places', async () =
   expect(world.caches.Snapshot.by('refers', 'app/shop')).toHaveLength(2);
 });
 
-test('an operator that may make no Jobs says so', async () => {
+test('the status reports that the operator may not create Jobs', async () => {
   server.fault = ({ method, path }, response) => {
     if (method !== 'POST' || !path.endsWith('/jobs')) return null;
     response.writeHead(403, { 'content-type': 'application/json' });
@@ -264,7 +264,7 @@ test('an operator that may make no Jobs says so', async () => {
   expect(ready()).toBe('Refused: cannot create resource "jobs"');
 });
 
-test("dismissing a backup job keeps another owner's object of the same name", async () => {
+test("deleting a backup job keeps another owner's object of the same name", async () => {
   const metadata = { name: COURIER, namespace: 'app', uid: 'foreign' };
   put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata });
   await new Couriers(world).dismiss('app', COURIER);

@@ -1,6 +1,6 @@
 /**
- * Looks at one Snapshot. A result stands in the status before its courier is dismissed, which happens when that status
- * is seen: so none is lost, and nothing is done twice, wherever the operator is killed.
+ * Reconciles one Snapshot. The result of a backup job is written to the status first, and the job is deleted only after
+ * that status is read back. No result is lost and no task runs twice, even if the operator crashes.
  */
 import { withDefaultPlace } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
@@ -45,7 +45,7 @@ export class SnapshotController {
     const now = new Date().toISOString();
     let plan = planSnapshot(observed, now);
     if (plan.send !== null && errand !== null) {
-      // The finalizer must be there before there is anything to remove.
+      // The finalizer must exist before there is any backup to delete.
       if (await this.#hold(object, plan)) return null;
       const refusal = await this.#send(object, observed, errand, plan.send);
       if (refusal !== '') plan = planSnapshot({ ...observed, refusal }, now);
@@ -84,7 +84,7 @@ export class SnapshotController {
     };
   }
 
-  /** Writes the finalizers if they change; the next look, which that brings, has them. */
+  /** Writes the finalizers if they change, and returns true if so. The write triggers another reconcile. */
   async #hold({ metadata }: KubeObject, { finalizers }: SnapshotPlan): Promise<boolean> {
     if (finalizers === null) return false;
     const { name, namespace = '', uid = '', resourceVersion } = metadata;
@@ -96,7 +96,7 @@ export class SnapshotController {
     return true;
   }
 
-  /** Returns what the API server has against it; '' when the courier is on its way. */
+  /** Creates the backup job. Returns the API server's rejection message, or '' on success. */
   async #send(
     object: KubeObject,
     { cluster }: ObservedSnapshot,
@@ -128,11 +128,15 @@ export class SnapshotController {
   async #visit({ metadata }: MemoryCluster): Promise<CourierOrder['visits']> {
     const { name, namespace = '', uid = '' } = metadata;
     const identity = await this.#certificates.courier({ name, namespace, uid });
-    if (identity === null) throw new Error(`the cluster ${name} has no CA for its members`);
+    if (identity === null) throw new Error(`cluster ${name} has no peer CA`);
     return { cluster: name, identity };
   }
 
-  /** @param busy the errand that is under way */
+  /**
+   * Deletes the backup jobs that are no longer needed.
+   *
+   * @param busy the task in progress, whose job is kept
+   */
   async #clearUp(object: KubeObject, busy: SnapshotErrand | null): Promise<void> {
     const { namespace = '' } = object.metadata;
     for (const errand of ERRANDS) {

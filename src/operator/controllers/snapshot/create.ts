@@ -1,4 +1,4 @@
-/** How a backup comes to be, from a cluster or from another backup. Pure. */
+/** Plans the next step in creating a Snapshot's backup, from a cluster or as a copy of another backup. Pure. */
 import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
 import { describePlace } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
@@ -44,7 +44,7 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
       }
       return { ready: CREATING, dismiss: true, requeueAfterMs: BUSY_MS };
     case 'speechless':
-      // The next one finds the manifest, and says the same.
+      // The next job finds the manifest and reports the same result.
       return { ready: CREATING, dismiss: true, requeueAfterMs: BUSY_MS };
     case 'failed':
       return {
@@ -63,14 +63,14 @@ function isHindrance(order: Sending | Hindrance): order is Hindrance {
 const CREATING: Said<'Ready'> = {
   status: 'False',
   reason: 'Creating',
-  message: 'the backup is being made',
+  message: 'the backup is being created',
 };
 
 function refused(message: string): Said<'Ready'> {
   return { status: 'False', reason: 'Refused', message };
 }
 
-/** What the manifest says, for `kubectl get`. */
+/** Extracts the status fields from the backup's manifest, for `kubectl get`. */
 function factsOf(object: string, manifest: Manifest): Partial<SnapshotStatus> {
   const { parts, startedAt, completedAt } = manifest;
   const times = parts.map(({ shardTimeMs }) => shardTimeMs);

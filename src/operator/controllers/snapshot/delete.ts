@@ -1,10 +1,10 @@
-/** How the backup of a Snapshot that was deleted goes. Pure. */
+/** Plans the next step in deleting the backup of a deleted Snapshot. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
 import { readingOrder } from './task.ts';
 import { BUSY_MS, REFUSED_MS } from './step.ts';
 import type { ObservedSnapshot, Said, Step } from './step.ts';
 
-/** Until a removal that failed is tried again. */
+/** Delay before a failed deletion is retried. */
 const AGAIN_MS = 300_000;
 
 export function remove(
@@ -15,14 +15,14 @@ export function remove(
   const removing: Said<'Ready'> = {
     status: 'False',
     reason: 'Removing',
-    message: 'the backup is being removed',
+    message: 'the backup is being deleted',
   };
   const failed = (message: string): Said<'Ready'> => {
     return { status: 'False', reason: 'RemovalFailed', message };
   };
   switch (courier.state) {
     case 'absent':
-      // A namespace that goes takes no backups with it, and nothing new can be made in it.
+      // No Job can be created in a terminating namespace, so deleting a namespace keeps its backups.
       if (refusal.includes('is being terminated')) return { ready: removing };
       if (refusal !== '') return { ready: failed(refusal), requeueAfterMs: REFUSED_MS };
       return {

@@ -1,4 +1,4 @@
-/** How a backup comes to lie there as an RDB file, too. Pure. */
+/** Plans the next step in exporting a backup as an RDB file in the same backup location. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
 import { readingOrder } from './task.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
@@ -25,13 +25,13 @@ export function exportRdb({ courier, refusal }: ObservedSnapshot, snapshot: Snap
     case 'done': {
       if (courier.result.type !== 'exported') return { ...going, dismiss: true };
       const { object, leftOut } = courier.result;
-      const without = leftOut.length === 0 ? '' : `; left out: ${leftOut.join(', ')}`;
+      const without = leftOut.length === 0 ? '' : `; omitted: ${leftOut.join(', ')}`;
       const message = `the RDB file is complete${without}`;
       const exported = { status: 'True', reason: 'Written', message } as const;
       return { ready: COMPLETE, exported, facts: { rdb: object }, requeueAfterMs: SOON_MS };
     }
     case 'speechless':
-      // The next one finds the file, and says the same.
+      // The next job finds the file and reports the same result.
       return { ...going, dismiss: true };
     case 'failed': {
       const exported = { status: 'False', reason: 'Failed', message: courier.message } as const;

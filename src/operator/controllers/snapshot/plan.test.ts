@@ -1,4 +1,4 @@
-/** What becomes of a Snapshot at each stage, and after each thing that can go wrong. */
+/** Tests the plan for a Snapshot at each stage and after each kind of failure. */
 import { expect, test } from 'vitest';
 import type { Manifest } from '#backup/catalog/manifest.ts';
 import { parseManifest } from '#api/schema/parse.ts';
@@ -96,7 +96,7 @@ function complete(): SnapshotStatus {
   return planSnapshot(observed({ status: begun, courier: MADE }), LATER).status;
 }
 
-test('a courier is told where the members are and where the backup will lie', () => {
+test("the backup task contains the members' addresses and the backup location", () => {
   const { send, status, finalizers } = planSnapshot(observed(), NOW);
   expect(finalizers).toBeNull();
   expect(status).toMatchObject({
@@ -127,14 +127,14 @@ test.each([
   ['no cluster', { cluster: null }, 'ClusterNotFound: there is no cluster shop'],
   ['one that sleeps', { cluster: { suspend: true } }, 'ClusterNotReady: the cluster shop is susp'],
   ['no place', { cluster: { backups: {} } }, 'NoPlace: neither the snapshot nor the cluster'],
-])('with %s it waits, and says so', (_, input, words) => {
+])('with %s the Snapshot stays pending and reports why', (_, input, words) => {
   const waiting = planSnapshot(observed(input), NOW);
   expect(condition(waiting, 'Ready')).toContain(`False ${words}`);
   expect(waiting).toMatchObject({ send: null, status: { phase: 'pending' } });
   expect(waiting.requeueAfterMs).toBeGreaterThan(0);
 });
 
-test('its own place comes before that of the cluster, with the identity of the cluster', () => {
+test("the Snapshot's backup location overrides the cluster's, and uses the cluster's ServiceAccount", () => {
   const own = observed({
     spec: { backups: { s3: { bucket: 'mine' } } },
     cluster: { serviceAccountName: 'shop-in-aws' },
@@ -144,7 +144,7 @@ test('its own place comes before that of the cluster, with the identity of the c
   expect(send?.backups.s3?.serviceAccountName).toBe('shop-in-aws');
 });
 
-test('while it is made progress is shown, and the words of a try that failed', () => {
+test('a running backup reports its progress and the error of a failed attempt', () => {
   const { status } = planSnapshot(observed(), NOW);
   const busy = (percentage: number | null, trouble: string): SnapshotPlan =>
     planSnapshot(observed({ status, courier: { state: 'busy', percentage, trouble } }), LATER);
@@ -153,7 +153,7 @@ test('while it is made progress is shown, and the words of a try that failed', (
   expect(busy(null, 'no bucket').events).toMatchObject([{ type: 'Warning', reason: 'Retrying' }]);
 });
 
-test('what the manifest says stands in the status', () => {
+test('the status contains the values from the manifest', () => {
   const status = complete();
   expect(status).toMatchObject({
     phase: 'available',
@@ -173,7 +173,7 @@ test('what the manifest says stands in the status', () => {
   expect(after).toMatchObject({ send: null, status, events: [], requeueAfterMs: null });
 });
 
-test('a failure is final, and keeps the words of the courier', () => {
+test("a failure is final and keeps the backup job's error message", () => {
   const { status: begun } = planSnapshot(observed(), NOW);
   const courier: CourierFacts = { state: 'failed', message: 'the disk is full', endedAt: NOW };
   const failed = planSnapshot(observed({ status: begun, courier }), NOW);
@@ -183,21 +183,21 @@ test('a failure is final, and keeps the words of the courier', () => {
   expect(after).toMatchObject({ send: null, status: { phase: 'failed' }, requeueAfterMs: null });
 });
 
-test('a courier whose last word is lost is sent again', () => {
+test('a backup job whose final report is lost is run again', () => {
   const { status } = planSnapshot(observed(), NOW);
   const lost = planSnapshot(observed({ status, courier: { state: 'speechless' } }), NOW);
   expect(lost).toMatchObject({ dismiss: true, status: { phase: 'creating' } });
   expect(planSnapshot(observed({ status: lost.status }), NOW).send?.task.task).toBe('backup');
 });
 
-test('what the API server refuses is said in its words, and tried again', () => {
+test('an API server rejection is quoted and retried', () => {
   const refused = planSnapshot(observed({ refusal: 'exceeded quota: pods' }), NOW);
   expect(condition(refused, 'Ready')).toBe('False Refused: exceeded quota: pods');
   expect(refused.status.phase).toBe('pending');
   expect(refused.requeueAfterMs).toBeGreaterThan(0);
 });
 
-test('it is read back when that is asked for, and once', () => {
+test('a backup is verified once, on request', () => {
   const status = complete();
   const asked = { spec: { verify: true }, cluster: null } as const;
   const begun = planSnapshot(observed({ ...asked, status }), LATER);
@@ -218,7 +218,7 @@ test('it is read back when that is asked for, and once', () => {
   expect(planSnapshot(observed({ ...asked, status: whole.status }), LATER).send).toBeNull();
 });
 
-test('a backup that is not whole says why until it is asked for again', () => {
+test('a failed verification keeps its message until verification is requested again', () => {
   const courier: CourierFacts = { state: 'failed', message: 'block 7 is damaged', endedAt: NOW };
   const spec = { verify: true };
   const { status } = planSnapshot(observed({ spec, status: complete(), courier }), LATER);
@@ -235,7 +235,7 @@ const EXPORTED: CourierFacts = {
   result: { type: 'exported', object: 'shop/id/monday-12345678.rdb', sizeBytes: 9, leftOut: [] },
 };
 
-test('an RDB file is written when that is asked for, once the backup was read back', () => {
+test('an RDB file is exported on request, after verification', () => {
   const both = { spec: { verify: true, rdb: true }, cluster: null } as const;
   const first = planSnapshot(observed({ ...both, status: complete() }), LATER);
   expect(first.send?.task.task).toBe('verify');
@@ -262,7 +262,7 @@ test('an RDB file is written when that is asked for, once the backup was read ba
   expect(after).toMatchObject({ send: null, status: done.status, requeueAfterMs: null });
 });
 
-test('what an RDB file has no room for is said', () => {
+test('the status lists data that an RDB file cannot represent', () => {
   const leftOut = ['when fields of 2 hashes expire'];
   const result = { type: 'exported', object: 'a.rdb', sizeBytes: 9, leftOut } as const;
   const input = {
@@ -274,7 +274,7 @@ test('what an RDB file has no room for is said', () => {
   expect(condition(planSnapshot(observed(input), LATER), 'Exported')).toBe(said);
 });
 
-test('an RDB file that cannot be written says why until it is asked for again', () => {
+test('a failed export keeps its message until the export is requested again', () => {
   const courier: CourierFacts = { state: 'failed', message: 'the disk is full', endedAt: NOW };
   const spec = { rdb: true };
   const { status } = planSnapshot(observed({ spec, status: complete(), courier }), LATER);
@@ -286,7 +286,7 @@ test('an RDB file that cannot be written says why until it is asked for again', 
   expect(planSnapshot(observed({ spec, status: off.status }), LATER).send).not.toBeNull();
 });
 
-test('where all is encrypted there is no RDB file, for no Redis could read it', () => {
+test('no RDB file is exported to an encrypted backup location', () => {
   const backups = { ...CLAIM, encryption: { secretName: 'key' } };
   const status = { ...complete(), backups };
   const planned = planSnapshot(observed({ spec: { rdb: true }, status }), LATER);
@@ -303,7 +303,7 @@ function copied(status: SnapshotStatus | undefined, more: Input = {}): ObservedS
   return observed({ spec, source, metadata, cluster: null, ...more });
 }
 
-test('a copy goes from the place of one backup to another one, and knows its cluster', () => {
+test("a copy goes from the source's backup location to another one, and inherits the cluster name", () => {
   const { send, status } = planSnapshot(copied(complete()), LATER);
   expect(send).toMatchObject({
     task: {
@@ -332,7 +332,7 @@ test.each([
   expect(waiting.requeueAfterMs).toBeGreaterThan(0);
 });
 
-test('two places that know their clients by two ServiceAccounts need keys for one of them', () => {
+test('if two locations use different ServiceAccounts, one of them needs access keys', () => {
   const bucket = (serviceAccountName: string, secretName = '') => ({
     s3: { bucket: 'b', serviceAccountName, secretName },
   });
@@ -352,7 +352,7 @@ test('two places that know their clients by two ServiceAccounts need keys for on
 const DELETE = { spec: { deletionPolicy: 'Delete' }, cluster: null } as const;
 const GOING = { deletionTimestamp: LATER, finalizers: ['other', FINALIZER] };
 
-test('deletionPolicy Delete holds the object until its backup is removed', () => {
+test('deletionPolicy Delete keeps the Snapshot until its backup is deleted', () => {
   const status = complete();
   expect(planSnapshot(observed({ ...DELETE, status }), LATER).finalizers).toEqual([FINALIZER]);
   const going = { ...DELETE, status, metadata: GOING };
@@ -363,7 +363,7 @@ test('deletionPolicy Delete holds the object until its backup is removed', () =>
   expect(planSnapshot(observed({ ...going, courier }), LATER).finalizers).toEqual(['other']);
 });
 
-test('a backup that cannot be removed is tried again, or left where it lies', () => {
+test('a failed backup deletion is retried, or skipped if the policy changes to Retain', () => {
   const status = complete();
   const going = { ...DELETE, status, metadata: GOING };
   const courier: CourierFacts = { state: 'failed', message: 'denied', endedAt: NOW };
@@ -375,19 +375,19 @@ test('a backup that cannot be removed is tried again, or left where it lies', ()
   expect(planSnapshot(kept, NOW)).toMatchObject({ finalizers: ['other'], send: null });
 });
 
-test('a namespace that is deleted takes no backups with it, and is not held up', () => {
+test('deleting a namespace keeps the backups and is not blocked', () => {
   const refusal = 'unable to create new content in namespace app because it is being terminated';
   const going = observed({ ...DELETE, status: complete(), metadata: GOING, refusal });
   expect(planSnapshot(going, LATER).finalizers).toEqual(['other']);
 });
 
-test('one that is deleted before it is complete goes at once', () => {
+test('an incomplete Snapshot is deleted immediately', () => {
   const { status } = planSnapshot(observed(DELETE), NOW);
   const going = observed({ ...DELETE, status, metadata: GOING });
   expect(planSnapshot(going, NOW)).toMatchObject({ finalizers: ['other'], send: null });
 });
 
-test('a place that stops being valid is said', () => {
+test('an invalid spec is reported in Accepted', () => {
   const broken = observed({ spec: { clusterName: 5 } });
   expect(condition(planSnapshot(broken, NOW), 'Accepted')).toContain('False Invalid');
 });

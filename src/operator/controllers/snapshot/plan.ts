@@ -1,4 +1,7 @@
-/** What to do for a Snapshot and what to say about it, from what was observed and the time. Pure. */
+/**
+ * Plans one reconcile of a Snapshot from the observed state and the time: its backup job, finalizers, status and
+ * Events. Pure.
+ */
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { Snapshot } from '#api/kinds.ts';
@@ -17,10 +20,13 @@ import { rdbFile, wholeness } from './backup-status.ts';
 import type { Intent, ObservedSnapshot, Sending, Step } from './step.ts';
 
 export interface SnapshotPlan {
-  /** null: it is as it should be. Written before all else. */
+  /** null if unchanged. Finalizers are written before anything else. */
   readonly finalizers: readonly string[] | null;
   readonly send: Sending | null;
-  /** Is the courier of no use? (One whose errand is done is dismissed when the status that says so is seen.) */
+  /**
+   * True if the current backup job must be deleted. (A finished job is deleted once its result is read back from the
+   * status.)
+   */
   readonly dismiss: boolean;
   readonly status: SnapshotStatus;
   readonly events: readonly EventInput[];
@@ -143,7 +149,7 @@ function eventsOf(
   });
 }
 
-/** Reasons that are news, not steps on the way. */
+/** Reasons that are recorded as Events. The others are normal intermediate states. */
 const TOLD: ReadonlySet<string> = new Set([
   'Complete',
   'Failed',

@@ -1,4 +1,7 @@
-/** What is decided about the errand at hand, before it is put into words for the API. */
+/**
+ * Defines the input and output of the functions that plan one step of a Snapshot's current task, and their requeue
+ * delays.
+ */
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
@@ -10,14 +13,14 @@ import type { CourierOrder } from '#operator/resources/backup-job.ts';
 export interface ObservedSnapshot {
   readonly generation: number;
   readonly snapshot: Parsed<Snapshot>;
-  /** null: there is none of that name. */
+  /** null if the cluster does not exist. */
   readonly cluster: Parsed<MemoryCluster> | null;
-  /** The one of `copyOf`; null: none, or there is none of that name. */
+  /** The Snapshot that `copyOf` names; null if the field is empty or the Snapshot does not exist. */
   readonly source: Parsed<Snapshot> | null;
   readonly clusterDomain: string;
-  /** The one of `errandOf`. */
+  /** The state of the backup job for the task that `errandOf` returns. */
   readonly courier: CourierFacts;
-  /** Why the API server did not take its objects; '' when it did, or was not asked. */
+  /** Why the API server rejected the job's objects; '' if it accepted them or none were sent. */
   readonly refusal: string;
 }
 
@@ -36,7 +39,7 @@ export interface Step {
   readonly requeueAfterMs?: number;
 }
 
-/** To clear up behind a courier whose errand is done. */
+/** Requeue delay for deleting a finished backup job. */
 export const SOON_MS = 300;
 export const BUSY_MS = 2000;
 export const REFUSED_MS = 30_000;

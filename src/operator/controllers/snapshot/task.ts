@@ -1,4 +1,7 @@
-/** What couriers are told to do for a Snapshot. Pure. */
+/**
+ * Chooses a Snapshot's next task (backup, copy, verify, export or remove) and builds the backup job's input for it.
+ * Pure.
+ */
 import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
 import { isPlace } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
@@ -11,12 +14,12 @@ import { parseSlotRange } from '#operator/topology/slots.ts';
 import type { Sending } from './step.ts';
 import { rdbFile, wholeness } from './backup-status.ts';
 
-/** The oldest that has functions: Redis 7.0 and all later ones read it, and so does Valkey. */
+/** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;
 
 export type SnapshotErrand = Exclude<Errand, 'restore'>;
 
-/** What is to be done for the Snapshot next; null: nothing, or nothing that needs a courier. */
+/** Returns the Snapshot's next task, or null if it needs no backup job. */
 export function errandOf(snapshot: Snapshot): SnapshotErrand | null {
   const { spec, status, metadata } = snapshot;
   const isComplete = status?.completedAt !== undefined;
@@ -31,7 +34,7 @@ export function errandOf(snapshot: Snapshot): SnapshotErrand | null {
   return rdbFile(snapshot, true).reason === 'NotYet' ? 'export' : null;
 }
 
-/** Why no backup can be made now: a reason of Ready. */
+/** Why the backup cannot start now, as a reason and message for the Ready condition. */
 export interface Hindrance {
   readonly reason:
     | 'ClusterNotFound'
@@ -43,7 +46,7 @@ export interface Hindrance {
   readonly message: string;
 }
 
-/** Another object that takes the Snapshot's name makes another backup. */
+/** Includes part of the UID, so that a later Snapshot with the same name gets a different backup. */
 export function backupName({ name, uid = '' }: Snapshot['metadata']): string {
   return `${name}-${uid.replaceAll('-', '').slice(0, 8)}`;
 }
@@ -55,17 +58,17 @@ export function backupOrder(
 ): Sending | Hindrance {
   const { spec, metadata } = snapshot;
   if (cluster === null) {
-    return { reason: 'ClusterNotFound', message: `there is no cluster ${spec.clusterName}` };
+    return { reason: 'ClusterNotFound', message: `MemoryCluster ${spec.clusterName} not found` };
   }
   const notReady = (why: string): Hindrance => {
-    return { reason: 'ClusterNotReady', message: `the cluster ${spec.clusterName} ${why}` };
+    return { reason: 'ClusterNotReady', message: `MemoryCluster ${spec.clusterName} ${why}` };
   };
-  if (!cluster.ok) return notReady('is not valid');
+  if (!cluster.ok) return notReady('has an invalid spec');
   const { spec: of, status } = cluster.value;
   if (of.suspend) return notReady('is suspended');
   const backups = isPlace(spec.backups) ? spec.backups : of.backups;
   if (!isPlace(backups)) {
-    const message = 'neither the snapshot nor the cluster says in spec.backups where backups lie';
+    const message = 'no backup location: set spec.backups on the Snapshot or the MemoryCluster';
     return { reason: 'NoPlace', message };
   }
   const { clusterId = '', shards = [], effective } = status ?? {};
@@ -94,7 +97,7 @@ export function backupOrder(
   return { task, backups: withIdentity(backups, of.serviceAccountName) };
 }
 
-/** @param cluster whose backup it is, for the identity by which stores know it; null when it is gone */
+/** @param cluster the backup's cluster, whose ServiceAccount authenticates to the stores; null if it was deleted */
 export function copyOrder(
   { spec, metadata }: Snapshot,
   source: Parsed<Snapshot> | null,
@@ -102,19 +105,19 @@ export function copyOrder(
 ): Sending | Hindrance {
   const { copyOf } = spec;
   if (source === null) {
-    return { reason: 'SourceNotFound', message: `there is no Snapshot ${copyOf}` };
+    return { reason: 'SourceNotFound', message: `Snapshot ${copyOf} not found` };
   }
   const { status, metadata: of } = source.ok ? source.value : { metadata: undefined };
   const { backups: from, manifest = '', completedAt } = status ?? {};
   if (from === undefined || completedAt === undefined || of?.deletionTimestamp !== undefined) {
-    const message = `the Snapshot ${copyOf} has no complete backup, or is being deleted`;
+    const message = `Snapshot ${copyOf} has no complete backup or is being deleted`;
     return { reason: 'SourceNotReady', message };
   }
   const serviceAccountName = cluster?.ok === true ? cluster.value.spec.serviceAccountName : '';
   const order = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
   const [one, other] = identitiesOf(order);
   if (other !== undefined) {
-    const message = `the ServiceAccounts ${one} and ${other} are needed, and a pod has one`;
+    const message = `the two backup locations need different ServiceAccounts (${one} and ${other}), but a pod has only one: set s3.secretName for one location`;
     return { reason: 'TwoIdentities', message };
   }
   const task: CopyTask = {
@@ -127,7 +130,7 @@ export function copyOrder(
   return { task, ...order };
 }
 
-/** The cluster that it is a backup of; '' while that is not known. */
+/** Returns the name of the backup's cluster; '' while it is unknown. */
 export function clusterNameOf(
   { spec, status }: Snapshot,
   source: Parsed<Snapshot> | null = null,
@@ -136,7 +139,7 @@ export function clusterNameOf(
   return status?.clusterName ?? (source?.ok === true ? clusterNameOf(source.value) : '');
 }
 
-/** Of a backup that is complete. */
+/** Builds the job input for a task that operates on a complete backup. */
 export function readingOrder(
   { status }: Snapshot,
   task: 'verify' | 'export' | 'remove',
@@ -145,7 +148,7 @@ export function readingOrder(
   if (backups === undefined || manifest === undefined) return null;
   const at = { ...accessTo(backups), manifest };
   if (task !== 'export') return { task: { task, ...at }, backups };
-  // A part may be one large value.
+  // The job may hold a whole backup part in memory, because a part can be one large value.
   const heldBytes = Math.max(0, ...shards.map(({ sizeBytes }) => sizeBytes));
   return { task: { task, ...at, version: RDB_VERSION }, backups, heldBytes };
 }

@@ -1,4 +1,4 @@
-/** What is done with a backup that is complete: it is read back. Pure. */
+/** Plans the next step in verifying a complete backup, which a backup job does by reading it back. Pure. */
 import type { Snapshot } from '#api/kinds.ts';
 import { readingOrder } from './task.ts';
 import { BUSY_MS, COMPLETE, REFUSED_MS, retrying, SOON_MS } from './step.ts';
@@ -12,7 +12,7 @@ export function verify(
   const verifying: Said<'Verified'> = {
     status: 'Unknown',
     reason: 'Verifying',
-    message: 'the backup is being read back',
+    message: 'the backup is being verified',
   };
   const going = { ready: COMPLETE, requeueAfterMs: BUSY_MS };
   switch (courier.state) {
@@ -27,7 +27,7 @@ export function verify(
       return { ...going, facts, verified: trouble === '' ? verifying : retrying(trouble) };
     }
     case 'done': {
-      const message = 'every part is what was written';
+      const message = 'all parts of the backup are intact';
       const verified = { status: 'True', reason: 'Whole', message } as const;
       return { ready: COMPLETE, verified, facts: { verifiedAt: now }, requeueAfterMs: SOON_MS };
     }

@@ -1,4 +1,6 @@
-/** Keeps the status of Users, and tells the ACLs and clusters that use them when something changed. */
+/**
+ * Reconciles User resources: updates their status and, when a user changes, enqueues the ACLs and clusters that use it.
+ */
 import type { UserStatus } from '#api/user.ts';
 import { clustersOfUser, INDEX, parsed } from '#operator/controllers/context.ts';
 import type { World } from '#operator/controllers/context.ts';
@@ -8,12 +10,12 @@ import type { KubeObject } from '#kube/object.ts';
 import { observeUser } from './observe.ts';
 import { planUser } from './plan.ts';
 
-/** Secrets are not watched: a changed password is found by looking, this often. */
+/** Poll interval for password changes, because Secrets are not watched. */
 const LOOK_AGAIN_MS = 30_000;
 
 export class UserController {
   readonly #world: World;
-  /** What was in the verdict last time, to notice a changed password. */
+  /** Each user's last evaluation result, serialized, to detect a changed password. */
   readonly #digests = new Map<string, string>();
 
   constructor(world: World) {
@@ -52,7 +54,7 @@ export class UserController {
     return jittered(LOOK_AGAIN_MS);
   }
 
-  /** ACLs show what their users are, clusters apply it. */
+  /** Enqueues the ACLs that report the user's state and the clusters that apply the user. */
   #tell(key: string, acls: readonly KubeObject[]): void {
     const { enqueue } = this.#world;
     for (const acl of acls) enqueue('ACL', keyOf(acl));

@@ -1,6 +1,6 @@
 /**
- * Is a User usable, and as what? Pure: the passwords have been read, only their digests come here. The
- * verdict serves the User's own status and the settings of every cluster that admits it.
+ * Validates a User and converts it to the setting that members apply. The result is used for the User's status and for
+ * the settings of every cluster that has the user. Pure: it receives only password digests.
  */
 import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
@@ -11,7 +11,7 @@ import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { UserSetting } from '#admin-client/wire.ts';
 
-/** What became of one reference to a password. */
+/** The result of reading one password reference. */
 export type Password =
   | { readonly state: 'ok'; readonly sha256: string; readonly oddity?: string }
   | {
@@ -22,17 +22,17 @@ export type Password =
 export type UserIntent = ConditionIntent<typeof USER_CONDITIONS>;
 
 export interface UserVerdict {
-  /** null: not usable as it is. */
+  /** null if the user cannot be applied. */
   readonly setting: UserSetting | null;
   readonly accepted: UserIntent;
   readonly ready: UserIntent;
-  /** The access string in its normal form; '' when it has none. */
+  /** The normalized access string; '' if it is invalid. */
   readonly accessString: string;
   readonly passwordCount: number;
   readonly minimumEngineVersion: string;
 }
 
-/** Judges `user` with the passwords that its Secrets hold, in the order of its spec. */
+/** Evaluates `user` with the passwords from its Secrets, which are in the order of its spec. */
 export function judgeUser(user: Parsed<User>, passwords: readonly Password[]): UserVerdict {
   if (!user.ok) return refused('Invalid', describeErrors(user.errors));
   const { metadata, spec } = user.value;
@@ -67,7 +67,9 @@ export function judgeUser(user: Parsed<User>, passwords: readonly Password[]): U
     noPassword: spec.authenticationMode.type === 'no-password',
     accessString: spec.accessString,
   };
-  const ready = on ? 'ready for use by ACLs' : 'ready, but its access string does not say on';
+  const ready = on
+    ? 'ready for use by ACLs'
+    : 'ready, but disabled: the access string does not contain "on"';
   const oddities = passwords.flatMap((password) =>
     password.state === 'ok' && password.oddity !== undefined ? [password.oddity] : [],
   );
@@ -79,7 +81,7 @@ export function judgeUser(user: Parsed<User>, passwords: readonly Password[]): U
   };
 }
 
-/** Selectors and key permissions came with 7.0. */
+/** Selectors and key permissions were added in Redis 7.0. */
 function needsSelectors(accessString: string): boolean {
   return /[(%]/.test(accessString);
 }

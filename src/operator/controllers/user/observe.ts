@@ -1,4 +1,6 @@
-/** Reads a User and the passwords that it refers to. Passwords are digested here and go no further. */
+/**
+ * Reads a User and the passwords that it references. Passwords are hashed here, and only their digests leave this file.
+ */
 import { createHash } from 'node:crypto';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { parsed } from '#operator/controllers/context.ts';
@@ -8,7 +10,7 @@ import { passwordOddity, passwordProblem } from '#operator/resources/password.ts
 import { judgeUser } from './evaluate.ts';
 import type { Password, UserVerdict } from './evaluate.ts';
 
-/** The verdict on the User `object`, with its Secrets as they are now. */
+/** Evaluates the User `object` with the current content of its Secrets. */
 export async function observeUser(
   world: Pick<World, 'secrets'>,
   object: KubeObject,
@@ -31,7 +33,7 @@ async function readPassword(
   const { name, key } = reference;
   const secret = await world.secrets.read(namespace, name, REFERENCED_SECRET_MS);
   if (secret === null) {
-    return { state: 'SecretNotFound', message: `there is no Secret ${name}` };
+    return { state: 'SecretNotFound', message: `Secret ${name} not found` };
   }
   const password = secretBytes(secret, key);
   if (password === null) {

@@ -25,7 +25,7 @@ function user(accessString: string, passwords = 1) {
   });
 }
 
-test('a user with its passwords becomes a setting with their digests only', () => {
+test("a user's setting contains only the digests of its passwords", () => {
   const verdict = judgeUser(user('on ~* +@all', 2), [OK, { state: 'ok', sha256: 'bb' }]);
   expect(verdict.setting).toEqual({
     name: 'app-user',
@@ -38,11 +38,11 @@ test('a user with its passwords becomes a setting with their digests only', () =
   expect(verdict.accessString).toMatch(/^on ~\* /);
 });
 
-test('a user whose access string does not say on is off', () => {
+test('a user whose access string lacks "on" is disabled', () => {
   expect(judgeUser(user('~* +@all', 0), []).setting).toMatchObject({ on: false, noPassword: true });
 });
 
-test('a rule may name any command of Redis; another name is told with the rule that has it', () => {
+test('a rule may name any Redis command, and an unknown command is reported with its rule', () => {
   expect(judgeUser(user('on ~* +@all -config -eval'), [OK])).toMatchObject({
     accessString: 'on ~* resetchannels +@all -config -eval',
     ready: { status: 'True' },
@@ -52,7 +52,7 @@ test('a rule may name any command of Redis; another name is told with the rule t
   expect(accepted.message).toContain("modifier '-json.get': Unknown command");
 });
 
-test('what came along with a password is told, and the user is ready', () => {
+test('a warning about a password is reported, and the user is still ready', () => {
   const oddity = 'Secret s, key password: the password ends with a line end';
   const { ready } = judgeUser(user('on ~* +@all'), [{ ...OK, oddity }]);
   expect(ready).toMatchObject({ status: 'True', message: `ready for use by ACLs; ${oddity}` });
@@ -73,23 +73,26 @@ test.each([
   ['PasswordLength', 'Ready', judgeUser(user('on'), [{ state: 'PasswordLength', message: 'm' }])],
   ['AccessStringInvalid', 'Accepted', judgeUser(user('on +@nonsense'), [OK])],
   ['Invalid', 'Accepted', judgeUser(user('on >secret'), [OK])],
-])('%s: the user is failed, its condition %s says so, an Event tells', (reason, type, verdict) => {
-  expect(verdict.setting).toBeNull();
-  const { status, events } = planUser(
-    { generation: 3, status: undefined, verdict, aclNames: ['b', 'a'], refusals: [] },
-    NOW,
-  );
-  expect(status.phase).toBe('failed');
-  expect(status.aclNames).toEqual(['a', 'b']);
-  expect(status.conditions.find((condition) => condition.type === type)).toMatchObject({
-    status: 'False',
-    reason,
-    observedGeneration: 3,
-  });
-  expect(events).toMatchObject([{ type: 'Warning', reason }]);
-});
+])(
+  '%s: the user is failed, with the reason in condition %s and in an Event',
+  (reason, type, verdict) => {
+    expect(verdict.setting).toBeNull();
+    const { status, events } = planUser(
+      { generation: 3, status: undefined, verdict, aclNames: ['b', 'a'], refusals: [] },
+      NOW,
+    );
+    expect(status.phase).toBe('failed');
+    expect(status.aclNames).toEqual(['a', 'b']);
+    expect(status.conditions.find((condition) => condition.type === type)).toMatchObject({
+      status: 'False',
+      reason,
+      observedGeneration: 3,
+    });
+    expect(events).toMatchObject([{ type: 'Warning', reason }]);
+  },
+);
 
-test('a user that a member leaves out is failed, in the words of the member', () => {
+test("a user that a member rejects is failed, with the member's message", () => {
   const verdict = judgeUser(user('on ~* +@all'), [OK]);
   const refusals = ['shop-0001-001 leaves out user app-user: …'];
   const observed = { generation: 1, status: undefined, verdict, aclNames: ['a'], refusals };
@@ -98,7 +101,7 @@ test('a user that a member leaves out is failed, in the words of the member', ()
   expect(events).toMatchObject([{ type: 'Warning', reason: 'Refused', note: refusals[0] }]);
 });
 
-test('a status that stays as it is tells no Event and keeps its times', () => {
+test('an unchanged status records no Event and keeps its timestamps', () => {
   const verdict = judgeUser(user('on ~* +@all'), [OK]);
   const observed = { generation: 1, status: undefined, verdict, aclNames: [], refusals: [] };
   const first = planUser(observed, NOW);

@@ -1,4 +1,4 @@
-/** The status of a User, from the verdict on it. Pure. */
+/** Computes the status and Events of a User from its evaluation result. Pure. */
 import { andMore } from '#api/truncated-list.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
@@ -12,7 +12,7 @@ export interface ObservedUser {
   readonly verdict: UserVerdict;
   /** ACLs that name the user. */
   readonly aclNames: readonly string[];
-  /** What members say that leave the user out. */
+  /** The error messages of members that rejected the user. */
   readonly refusals: readonly string[];
 }
 

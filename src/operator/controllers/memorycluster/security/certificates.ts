@@ -1,7 +1,7 @@
 /**
- * The certificates of a cluster, in Secrets: what is there, and making what is not. Two CAs: one for clients,
- * one for members and the operator, whose Secret also keeps the cluster's id. Keys do not leave this file
- * but into Secrets.
+ * Reads and issues a cluster's certificates, which are stored in Secrets. There are two CAs: the client CA, and the
+ * peer CA for members and the operator. The peer CA's Secret also stores the cluster ID. CA keys leave this file only
+ * to be written to Secrets.
  */
 import { randomUUID } from 'node:crypto';
 import type { MemoryCluster } from '#api/kinds.ts';
@@ -39,7 +39,7 @@ import type {
 } from '#operator/controllers/memorycluster/observed.ts';
 
 const OPERATOR_DAYS = 2;
-/** Longer than a courier may take. */
+/** Lifetime of a backup job's certificate. It is longer than a job may run. */
 const COURIER_DAYS = 2;
 const HALF = 0.5;
 const DAY_MS = 86_400_000;
@@ -55,7 +55,7 @@ interface PeerCa extends PemPair {
 export class CertificateStore {
   readonly #world: World;
   readonly #clusterDomain: string;
-  /** Cluster key → uid. */
+  /** The UID of each cluster, by cluster key. */
   readonly #owners = new Map<string, string>();
   readonly #identities = new Map<string, OperatorIdentity & { readonly renewAtMs: number }>();
 
@@ -65,9 +65,9 @@ export class CertificateStore {
   }
 
   /**
-   * What is there for the cluster, and what has to be made anew.
+   * Returns the state of the cluster's certificates, including which of them must be issued again.
    *
-   * @param running those of `members` that clients may have been told of
+   * @param running the subset of `members` that may already be advertised to clients
    */
   async facts(
     object: KubeObject,
@@ -111,9 +111,10 @@ export class CertificateStore {
     };
   }
 
-  /** Makes a CA and creates its Secret; whoever was first decides. */
+  /** Generates a CA and creates its Secret. If the Secret already exists, the existing CA wins. */
   async makeCa(context: ClusterContext, ca: 'peer' | 'client', givenId: string): Promise<void> {
-    // Members and the operator know each other by the id; on the clients' CA it says whose claims keep it.
+    // Members and the operator authenticate each other by the cluster ID. On the client CA, the ID identifies the
+    // cluster whose claims own it.
     const clusterId = givenId === '' && ca === 'peer' ? randomUUID() : givenId;
     const pair = await createCa(`${context.name} ${ca} CA`);
     const manifest = caSecret(context, ca, pair);
@@ -128,7 +129,9 @@ export class CertificateStore {
     }
   }
 
-  /** `claims` own the clients' CA besides the cluster: Kubernetes deletes it with the last of its owners. */
+  /**
+   * Adds `claims` as owners of the client CA, besides the cluster. Kubernetes deletes the Secret with its last owner.
+   */
   async keepClientCa(context: ClusterContext, claims: readonly ClaimReference[]): Promise<void> {
     const secret = await this.#clientSecret(context);
     const { clusterId } = (await this.#peerCa(context)) ?? {};
@@ -145,7 +148,7 @@ export class CertificateStore {
     });
   }
 
-  /** Issues the certificate of a member, or with `null` the one that clients see, which names `members`. */
+  /** Issues a member's peer certificate or, if `member` is null, the serving certificate that names `members`. */
   async issue(
     context: ClusterContext,
     member: Member | null,
@@ -168,7 +171,7 @@ export class CertificateStore {
     await this.#write(context, peerTlsSecret(context, member, { ...pair, ca: ca.certificate }));
   }
 
-  /** The operator's own certificate for a cluster; made in memory, good for two days. */
+  /** Returns the operator's client certificate for a cluster. It exists only in memory and is valid for two days. */
   async identity(cluster: string): Promise<OperatorIdentity | null> {
     const uid = this.#owners.get(cluster) ?? '';
     const ca = await this.#peerCa({ ...splitKey(cluster), uid });
@@ -197,7 +200,10 @@ export class CertificateStore {
     return identity;
   }
 
-  /** A certificate for a courier that visits the members of a cluster; null while the cluster has no CA. */
+  /**
+   * Issues the certificate with which a backup job connects to a cluster's members; null while the cluster has no peer
+   * CA.
+   */
   async courier(owner: Owner): Promise<PemIdentity | null> {
     const ca = await this.#peerCa(owner);
     if (ca === null) return null;
@@ -212,8 +218,9 @@ export class CertificateStore {
   }
 
   /**
-   * Another replica's CA is as good as ours, under the id that is asked for. One that claims kept is taken over with
-   * their id, else it is about to go with them. Somebody else's Secret is in the way.
+   * Handles a CA Secret that already exists. A CA that another operator replica created is kept and gets the requested
+   * ID. A CA that only claims own is adopted if its ID matches; otherwise it is expected to be deleted with the claims.
+   * Any other Secret is a name conflict.
    */
   async #whoWasFirst(context: ClusterContext, manifest: Manifest, givenId: string): Promise<void> {
     const { namespace, name } = manifest.metadata;
@@ -278,7 +285,7 @@ export class CertificateStore {
     return { renew: renew ?? (trusts ? null : 'OtherIssuer'), notAfter };
   }
 
-  /** @param given the user's own Secret, or '' */
+  /** @param given the name of the user-supplied Secret, or '' */
   async #shown(
     { namespace, name, uid }: Owner,
     given: string,
@@ -318,13 +325,13 @@ function peerNames(place: Place, member: Pick<Member, 'name'>, clusterId: string
   return { dnsNames: peerDnsNames(place, member), ipAddresses: [], uris: [memberUri(clusterId)] };
 }
 
-/** accept.ts says which names are left out. */
+/** Drops invalid names. accept.ts reports them. */
 function namesOf(names: readonly string[]): Names {
   const { dnsNames, ipAddresses } = splitNames(names);
   return { dnsNames, ipAddresses, uris: [] };
 }
 
-/** uids of the claims that own `secret`. */
+/** Returns the UIDs of the claims that own `secret`. */
 function keepersOf(secret: KubeObject | null): readonly string[] {
   const owners = secret?.metadata.ownerReferences ?? [];
   return owners.filter(({ kind }) => kind === 'PersistentVolumeClaim').map(({ uid }) => uid);

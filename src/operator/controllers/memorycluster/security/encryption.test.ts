@@ -1,4 +1,7 @@
-/** Encryption at rest: no member without its key where one is asked for, and nobody changes what is in force. */
+/**
+ * Tests encryption at rest: no member is created without its key, and a missing Secret does not change a running
+ * cluster.
+ */
 import { expect, test } from 'vitest';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
@@ -27,7 +30,7 @@ function mounts(action: Action): boolean {
   return volumes.some((volume) => stringAt(volume, 'secret', 'secretName') === 'disk-key');
 }
 
-test('a new cluster gets no members before the Secret is there; then all of them mount it', () => {
+test('a new cluster gets no members until the Secret exists, and then all members mount it', () => {
   const { certificates, settings } = running({ spec });
   const base = { ...created({ spec }), certificates, settings };
   const without = { ...base, encryption: MISSING };
@@ -41,7 +44,7 @@ test('a new cluster gets no members before the Secret is there; then all of them
   expect(plan(withKey, NOW).actions.filter(mounts)).toHaveLength(3);
 });
 
-test('a cluster that runs plainly goes on so until the Secret is there, then its members get their turns', () => {
+test('an unencrypted cluster stays unencrypted until the Secret exists, and then starts a rollout', () => {
   const base = serving();
   const { cluster, object } = created({ spec, generation: 2 });
   const asked = { ...base, cluster, object };
@@ -54,7 +57,7 @@ test('a cluster that runs plainly goes on so until the Secret is there, then its
   ]);
 });
 
-test('a Secret that was deleted changes nothing of an encrypted cluster, and is said', () => {
+test('a deleted Secret is reported and does not change an encrypted cluster', () => {
   const base = serving({ spec });
   const lost = { ...base, encryption: MISSING };
   expect(news(plan(lost, NOW))).toEqual([]);

@@ -21,7 +21,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-test('a user is gone when the API server says so, not when a cache has not seen it yet', async () => {
+test('a user counts as deleted only if the API server confirms it, not if it is merely missing from the cache', async () => {
   const caches = Object.fromEntries(WATCHED.map((kind) => [kind, new Cache()])) as Record<
     WatchedKind,
     Cache

@@ -1,4 +1,4 @@
-/** Whom a cluster shall admit: the users of its ACL as they are, read from the caches and their Secrets. */
+/** Observes the users of a cluster's ACL, from the caches and the users' Secrets. */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
 import { parsed } from '#operator/controllers/context.ts';
@@ -9,7 +9,7 @@ import type { Settings } from '#admin-client/wire.ts';
 import { keptUserNames } from '#operator/topology/settings.ts';
 import type { AclFacts, AdmittedUser } from '#operator/topology/settings.ts';
 
-/** @param kept the settings last decided */
+/** @param kept the most recently stored settings */
 export async function aclFacts(
   world: Pick<World, 'caches' | 'client' | 'secrets'>,
   namespace: string,
@@ -23,7 +23,7 @@ export async function aclFacts(
   for (const userName of named ?? keptNames) {
     const user =
       world.caches.User.get(`${namespace}/${userName}`) ??
-      // A cache may be behind, such as that of a new leader: nobody is locked out on its word alone.
+      // The cache may be stale, for example on a new leader. Ask the API server before locking a user out.
       (keptNames.includes(userName) ? await readUser(world, namespace, userName) : undefined);
     if (user === undefined || user.metadata.deletionTimestamp !== undefined) continue;
     const { setting } = await observeUser(world, user);
@@ -32,7 +32,7 @@ export async function aclFacts(
   return { state: named === null ? 'missing' : 'found', name, users };
 }
 
-/** null: there is no ACL, or none that is valid. */
+/** Returns null if the ACL is missing, being deleted or invalid. */
 function userNamesOf(object: KubeObject | undefined): readonly string[] | null {
   if (object === undefined || object.metadata.deletionTimestamp !== undefined) return null;
   const acl = parsed('ACL', object);

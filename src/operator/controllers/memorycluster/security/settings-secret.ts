@@ -1,6 +1,6 @@
 /**
- * The settings last decided, kept in the Secret `<cluster>-settings`: digests of passwords are in it, so it is a
- * Secret. Losing it is harmless: the next revision starts above what the members report.
+ * Stores a cluster's current settings (users and parameters) in the Secret `<cluster>-settings`. It is a Secret because
+ * it contains password digests. Losing it is harmless: the next revision starts above the one that the members report.
  */
 import { secretText } from '#operator/controllers/secrets.ts';
 import type { World } from '#operator/controllers/context.ts';
@@ -24,7 +24,7 @@ export function settingsSecret(context: ClusterContext, settings: Settings): Man
   };
 }
 
-/** null when there is none, or none that can be read. */
+/** Returns null if the Secret is missing or cannot be parsed. */
 export async function readSettings(
   world: World,
   namespace: string,

@@ -1,6 +1,7 @@
 /**
- * Objects of one cluster that cannot be written, each with the words of whoever refused: kept until it is written
- * or nobody plans it any more. An object is tried again after growing waits, and at once in another form.
+ * Tracks the objects of one cluster that could not be written, each with its error message. An entry is kept until the
+ * object is written or is no longer planned. The write is retried with backoff, or immediately if the planned object
+ * changes.
  */
 import { Backoff } from '#kube/backoff.ts';
 import type { Obstacle } from '#operator/controllers/memorycluster/observed.ts';
@@ -14,7 +15,7 @@ interface Entry {
 }
 
 const FIRST_WAIT_MS = 2000;
-/** What a person has put right is noticed in this time. */
+/** Maximum retry delay. An administrator's fix is noticed within this time. */
 const MOST_WAIT_MS = 30_000;
 
 export class Obstacles {
@@ -25,7 +26,7 @@ export class Obstacles {
     this.#nowMs = nowMs;
   }
 
-  /** In an order that stays. */
+  /** Returns the errors to report, sorted by object. */
   list(): readonly Obstacle[] {
     return [...this.#entries.values()]
       .filter(({ isTold }) => isTold)
@@ -33,13 +34,19 @@ export class Obstacles {
       .toSorted((one, other) => (one.object < other.object ? -1 : 1));
   }
 
-  /** Shall `object` be written? `form` says in which form; it is asked only where that matters. */
+  /**
+   * Returns true if `object` should be written now. `form` serializes the planned write and is called only if needed.
+   */
   isDue(object: string, form: () => string): boolean {
     const entry = this.#entries.get(object);
     return entry === undefined || this.#nowMs() >= entry.retryAtMs || entry.form !== form();
   }
 
-  /** @param mayPass it is told only when it comes again */
+  /**
+   * Records a failed write.
+   *
+   * @param mayPass if true, the error may be transient and is reported only when it recurs
+   */
   meet(obstacle: Obstacle, form: string, mayPass: boolean): void {
     const before = this.#entries.get(obstacle.object);
     const backoff = before?.backoff ?? new Backoff(FIRST_WAIT_MS, MOST_WAIT_MS);
@@ -49,7 +56,7 @@ export class Obstacles {
     this.#entries.set(obstacle.object, { obstacle, form, backoff, retryAtMs, isTold });
   }
 
-  /** It has been written. */
+  /** Clears the error after a successful write. */
   pass(object: string): void {
     this.#entries.delete(object);
   }

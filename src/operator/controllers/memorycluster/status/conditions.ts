@@ -1,4 +1,7 @@
-/** The conditions of a MemoryCluster, each judged by itself. Messages hold nothing that moves. Pure. */
+/**
+ * Computes the status conditions of a MemoryCluster, each independently. Messages contain no values that change
+ * constantly, such as durations. Pure.
+ */
 import { andMore } from '#api/truncated-list.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { describeErrors } from '#api/schema/parse.ts';
@@ -41,7 +44,7 @@ import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/up
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
-/** Everything that conditions are judged from. */
+/** The inputs from which the conditions are computed. */
 export interface Findings {
   readonly view: ClusterView;
   readonly settings: SettingsPlan;
@@ -52,7 +55,7 @@ export interface Findings {
   readonly deletion: DeletionPlan;
 }
 
-/** Of a spec that cannot be read at all. */
+/** Returns the conditions for a spec that cannot be parsed. */
 export function unreadable(observed: Observed): readonly ClusterIntent[] {
   const message = observed.cluster.ok ? '' : describeErrors(observed.cluster.errors);
   return [
@@ -94,8 +97,8 @@ function accepted({ view, rollout }: Findings): ClusterIntent {
       reason: 'Accepted',
       message:
         rollout.held.length === 0
-          ? 'the spec is in force'
-          : 'the spec is accepted; restarts for it wait for the maintenance window',
+          ? 'the spec is applied'
+          : 'the spec is accepted; restarts are deferred until the maintenance window',
     };
   }
   const message = andMore(
@@ -105,7 +108,7 @@ function accepted({ view, rollout }: Findings): ClusterIntent {
   return { type: 'Accepted', status: 'False', reason: first.reason, message };
 }
 
-/** Every shard that is not as `test` says, by name. */
+/** Returns the names of the shards that fail `test`. */
 function shardsWithout(view: ClusterView, test: (shard: ShardView) => boolean): string[] {
   return view.settled.filter((shard) => !test(shard)).map((shard) => shard.name);
 }
@@ -115,13 +118,13 @@ export function isBootstrapped(shard: ShardView): boolean {
   return step === 'formed' || step === 'bootstrap' || dataLoss(shard) !== null;
 }
 
-/** What is said of a shard that was formed and of which no disk is left; null for any other. */
+/** Returns the message for a formed shard that has lost all its disks; null for any other shard. */
 function dataLoss({ formation }: ShardView): string | null {
   const isLost = formation.step === 'blocked' && formation.reason === 'DataLost';
   return isLost ? formation.message : null;
 }
 
-/** The cluster was ready once: what is missing now was lost. */
+/** Returns true if the cluster has served before, so a missing shard is an outage and not a creation in progress. */
 function wasReady(view: ClusterView): boolean {
   return hasServed(view.observed.previous);
 }
@@ -130,7 +133,7 @@ export function ready({ view, settings }: Findings): ClusterIntent {
   const { spec } = view.context;
   const type = 'Ready';
   if (view.intent.waits) {
-    const message = 'nothing is built before the spec is accepted';
+    const message = 'the cluster will not be created until the spec is accepted';
     return { type, status: 'False', reason: 'NotAccepted', message };
   }
   if (spec.suspend) {
@@ -145,26 +148,26 @@ export function ready({ view, settings }: Findings): ClusterIntent {
     if (settings.settings.users.some(({ on }) => on)) {
       return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
     }
-    const why = view.observed.acl.state === 'missing' ? 'there is no' : 'nobody is admitted by the';
-    const message = `no user can connect: ${why} ACL ${spec.aclName}`;
+    const why = view.observed.acl.state === 'missing' ? 'does not exist' : 'has no enabled user';
+    const message = `no user can connect: ACL ${spec.aclName} ${why}`;
     return { type, status: 'False', reason: 'NobodyAdmitted', message };
   }
   if (!wasReady(view)) {
-    const message = 'the members are being given the backup that the cluster begins with';
+    const message = 'the backup is being restored to the members';
     return view.restoration === null
       ? { type, status: 'False', reason: 'Creating', message: 'the cluster is being formed' }
       : { type, status: 'False', reason: 'Restoring', message };
   }
   const unknown = [...view.observed.members.values()].every(({ status }) => status === null);
   if (unknown) {
-    const message = 'no member answers the operator; clients may be served all the same';
+    const message = 'the operator cannot reach any member; clients may still be served';
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
   }
   const message = `no primary serves the slots of shard ${andMore(missing)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
 }
 
-/** Voters of a formed shard that are not healthy, by name. */
+/** Returns the names of a formed shard's voters that are unreachable, damaged or replaced by an empty disk. */
 function missingVoters(view: ClusterView, shard: ShardView): readonly string[] {
   return shard.present
     .filter(({ name }) => {
@@ -199,15 +202,15 @@ function quorum({ view }: Findings): ClusterIntent {
   }
   const missing = view.settled.flatMap((shard) => missingVoters(view, shard));
   if (missing.length > 0) {
-    const message = `not in touch: ${andMore(missing)}`;
+    const message = `unavailable voters: ${andMore(missing)}`;
     return { type, status: 'True', reason: 'VoterMissing', message };
   }
-  return { type, status: 'True', reason: 'AllVotersHealthy', message: 'every voter is in touch' };
+  return { type, status: 'True', reason: 'AllVotersHealthy', message: 'all voters are reachable' };
 }
 
 function unowned(view: ClusterView): string | null {
   if (view.unowned.length === 0) return null;
-  return `slots ${andMore(view.unowned.map(slotRangeText))} belong to no shard`;
+  return `slots ${andMore(view.unowned.map(slotRangeText))} are not assigned to any shard`;
 }
 
 function slots({ view }: Findings): ClusterIntent {
@@ -233,7 +236,7 @@ function slots({ view }: Findings): ClusterIntent {
   }
   const message = unowned(view);
   if (message !== null) return { type, status: 'False', reason: 'Unassigned', message };
-  return { type, status: 'True', reason: 'AllAssigned', message: 'every slot belongs to a shard' };
+  return { type, status: 'True', reason: 'AllAssigned', message: 'all slots are assigned' };
 }
 
 export function spreadOf(view: ClusterView): SpreadJudgement {
@@ -262,7 +265,7 @@ function storage({ view }: Findings): ClusterIntent {
   const type = 'StorageFits';
   const full = view.members.filter(({ name }) => hasFullDisk(view.observed.members.get(name)));
   if (full.length > 0) {
-    const message = `the disk is full at ${andMore(full.map(({ name }) => name))}`;
+    const message = `the disk is full on ${andMore(full.map(({ name }) => name))}`;
     return { type, status: 'False', reason: 'DiskFull', message };
   }
   if (view.memory.storageFits) {
@@ -279,13 +282,13 @@ function acl({ view, settings }: Findings): ClusterIntent {
   const type = 'ACLSynced';
   const facts = view.observed.acl;
   if (facts.state === 'missing') {
-    const message = `there is no ACL ${facts.name}; the users applied last stay`;
+    const message = `ACL ${facts.name} not found; the last applied users remain in effect`;
     return { type, status: 'False', reason: 'ACLNotFound', message };
   }
   if (facts.state === 'found') {
     const broken = facts.users.filter(({ setting }) => setting === null).map(({ name }) => name);
     if (broken.length > 0) {
-      const message = `users that cannot be used: ${andMore(broken)}`;
+      const message = `users that are not ready: ${andMore(broken)}`;
       return { type, status: 'False', reason: 'ACLNotReady', message };
     }
   }
@@ -295,14 +298,14 @@ function acl({ view, settings }: Findings): ClusterIntent {
   for (const { name, status } of view.observed.members.values()) {
     const refused = status?.refusedUsers ?? [];
     if (refused.length > 0) {
-      const message = `${name} leaves out ${andMore(
+      const message = `${name} rejected ${andMore(
         refused.map((user) => user.message),
         '; ',
       )}`;
       return { type, status: 'False', reason: 'UserRefused', message };
     }
   }
-  return { type, status: 'True', reason: 'Synced', message: 'every member has the users' };
+  return { type, status: 'True', reason: 'Synced', message: 'all members have applied the users' };
 }
 
 function tls({ view }: Findings, now: string): ClusterIntent {
@@ -315,26 +318,26 @@ function tls({ view }: Findings, now: string): ClusterIntent {
     const { problem } = certificates.given;
     const name = spec.tls.secretName;
     if (problem === 'SecretNotFound') {
-      return { type, status: 'False', reason: problem, message: `there is no Secret ${name}` };
+      return { type, status: 'False', reason: problem, message: `Secret ${name} not found` };
     }
     if (problem !== null) {
-      const message = `the Secret ${name} has no valid tls.crt, tls.key and ca.crt`;
+      const message = `Secret ${name} must contain a valid tls.crt, tls.key and ca.crt`;
       return { type, status: 'False', reason: problem, message };
     }
     const { notAfter = now } = certificates.shown ?? {};
     if (Date.parse(notAfter) < Date.parse(now)) {
-      const message = `the certificate of the Secret ${name} has expired: it ended at ${notAfter}`;
+      const message = `the certificate in Secret ${name} expired at ${notAfter}; renew it`;
       return { type, status: 'False', reason: 'Expired', message };
     }
   }
   if (spec.tlsEnabled && spec.tls.issuerRef !== undefined) {
     const message =
-      'tls.issuerRef is not supported yet; the certificate is signed by a CA of the cluster';
+      "tls.issuerRef is not supported yet; the certificate is signed by the cluster's own CA";
     return { type, status: 'False', reason: 'IssuerNotSupported', message };
   }
   const serving = spec.tlsEnabled && certificates.given === null;
   if (issuing || (serving && certificates.serving.renew !== null)) {
-    return { type, status: 'False', reason: 'Issuing', message: 'certificates are being made' };
+    return { type, status: 'False', reason: 'Issuing', message: 'certificates are being issued' };
   }
   if (!spec.tlsEnabled) {
     return { type, status: 'True', reason: 'Disabled', message: 'clients connect without TLS' };
@@ -343,7 +346,7 @@ function tls({ view }: Findings, now: string): ClusterIntent {
     type,
     status: 'True',
     reason: 'Issued',
-    message: 'every certificate is there and valid',
+    message: 'all certificates are issued and valid',
   };
 }
 
@@ -356,9 +359,9 @@ function reachable({ view }: Findings): ClusterIntent {
     .flatMap((shard) => shard.present.map(({ name }) => name))
     .filter((name) => (view.observed.members.get(name)?.status ?? null) === null);
   if (silent.length === 0) {
-    return { type, status: 'True', reason: 'AllReachable', message: 'every member answers' };
+    return { type, status: 'True', reason: 'AllReachable', message: 'all members are reachable' };
   }
-  const message = `no answer from ${andMore(silent)}`;
+  const message = `no response from ${andMore(silent)}`;
   return { type, status: 'False', reason: 'Unreachable', message };
 }
 
@@ -368,9 +371,9 @@ function paused({ view }: Findings): ClusterIntent {
         type: 'Paused',
         status: 'True',
         reason: 'PausedBySpec',
-        message: 'the operator only observes',
+        message: 'reconciliation is paused; the operator only updates the status',
       }
-    : { type: 'Paused', status: 'False', reason: 'NotPaused', message: 'the operator works' };
+    : { type: 'Paused', status: 'False', reason: 'NotPaused', message: 'reconciliation is active' };
 }
 
 function reconciling(findings: Findings): ClusterIntent | null {
@@ -384,11 +387,11 @@ function reconciling(findings: Findings): ClusterIntent | null {
   const order = orders.running.at(0);
   if (order !== undefined) {
     const reason = order.name === 'restart' ? 'Restarting' : 'Rebuilding';
-    const message = `a ${order.name} was ordered: ${andMore(order.members.map(({ name }) => name))}`;
+    const message = `a requested ${order.name} is in progress: ${andMore(order.members.map(({ name }) => name))}`;
     return { type, status: 'True', reason, message };
   }
   if (rollout.outdated.length > 0) {
-    const message = `members are being restarted one by one: ${andMore(rollout.outdated)}`;
+    const message = `members are being restarted one at a time: ${andMore(rollout.outdated)}`;
     return { type, status: 'True', reason: 'RollingOut', message };
   }
   const replaced = view.shards.flatMap((shard) => replacing(shard) ?? []);
@@ -397,7 +400,7 @@ function reconciling(findings: Findings): ClusterIntent | null {
     return { type, status: 'True', reason, message: andMore(replaced, '; ') };
   }
   if (rollout.returning.length > 0) {
-    const message = `restarted, and not back yet: ${andMore(rollout.returning)}`;
+    const message = `waiting for restarted members to become ready: ${andMore(rollout.returning)}`;
     return { type, status: 'True', reason: 'RollingOut', message };
   }
   if (isResharding(view)) {
@@ -408,18 +411,21 @@ function reconciling(findings: Findings): ClusterIntent | null {
   }
   const outgrown = outgrownVolumes(view).map(({ member }) => member.name);
   if (outgrown.length > 0 && !rollout.holdsBack) {
-    const message = `members get larger volumes one by one, each when all are healthy: ${andMore(outgrown)}`;
+    const message = `volumes are being replaced with larger ones, one at a time while all members are healthy: ${andMore(outgrown)}`;
     return { type, status: 'True', reason: 'ReplacingVolumes', message };
   }
   const growing = growingClaims(view);
   if (growing.length > 0) {
-    const message = `volumes are growing: ${andMore(growing)}`;
+    const message = `volumes are being expanded: ${andMore(growing)}`;
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
   return arriving(view);
 }
 
-/** Of restarts and moves `Reconciling` names the restarts: it also says that the others wait. */
+/**
+ * If both restarts and a migration are due, `Reconciling` reports the restarts. This appends that the migration is
+ * paused.
+ */
 function withHeldSlots(
   intent: ClusterIntent | null,
   { view, rollout }: Findings,
@@ -428,7 +434,7 @@ function withHeldSlots(
   return { ...intent, message: `${intent.message}; ${SLOTS_WAIT}` };
 }
 
-/** A new member has its vote some time before its pod is ready, and only then may a drain take another. */
+/** Keeps `Reconciling` set until a new voter's pod is ready, because only then may a drain evict another pod. */
 function arriving({ observed, members }: ClusterView): ClusterIntent | null {
   const type = 'Reconciling';
   const reason = observed.previous?.conditions.find((one) => one.type === type)?.reason;
@@ -438,7 +444,7 @@ function arriving({ observed, members }: ClusterView): ClusterIntent | null {
     return facts?.status?.quorum === true && !isHealthy(facts) && !hasFullDisk(facts);
   });
   if (late.length === 0) return null;
-  const message = `not ready yet: ${andMore(late.map(({ name }) => name))}`;
+  const message = `waiting for members to become ready: ${andMore(late.map(({ name }) => name))}`;
   return { type, status: 'True', reason, message };
 }
 
@@ -469,14 +475,15 @@ function stalled(findings: Findings): ClusterIntent | null {
   }
   const [trouble] = view.observed.troubles;
   if (trouble !== undefined) {
-    const message = `${trouble.member} does not run: ${trouble.message}`;
+    const message = `${trouble.member} is not running: ${trouble.message}`;
     return { type, status: 'True', reason: trouble.reason, message };
   }
   for (const { name } of view.members) {
     const pod = view.observed.members.get(name)?.pod ?? null;
     if (pod === null || pod.unschedulable === '') continue;
     const zone = view.intent.zoneSpread === 'Required' ? (view.zones.get(name) ?? '') : '';
-    // The nodes of other zones never match; what counts is whether its own has one that is only full.
+    // Nodes in other zones never match the affinity. The zone is available if it has a node that merely lacks
+    // resources.
     const isFull = pod.unschedulable.includes('Insufficient');
     const isZones = zone !== '' && pod.unschedulable.includes('affinity') && !isFull;
     const reason = isZones ? 'ZoneUnavailable' : 'Unschedulable';
@@ -488,7 +495,7 @@ function stalled(findings: Findings): ClusterIntent | null {
   return { type, status: 'True', reason: 'MajorityLost', message: judged.message };
 }
 
-/** Most refusals name the object; an eviction's does not. */
+/** Prefixes the object's name if the error lacks it, as an eviction error does. */
 function describeObstacle({ object, message }: Obstacle): string {
   const [kind, name] = object.split('/');
   return message.includes(name) ? message : `${kind} ${name}: ${message}`;
@@ -496,6 +503,7 @@ function describeObstacle({ object, message }: Obstacle): string {
 
 function cpuLimited({ view }: Findings): ClusterIntent | null {
   if (view.intent.resources.data.limits.cpu === undefined) return null;
-  const message = 'resources.limits.cpu is set: throttling may break leases';
+  const message =
+    'resources.limits.cpu is set: CPU throttling can make the primary lose its lease; remove the limit';
   return { type: 'CPULimited', status: 'True', reason: 'LimitSet', message };
 }

@@ -29,7 +29,7 @@ function status(
 const SHOP = { metadata: { name: 'shop', namespace: 'app' } };
 const LEAVING = { metadata: { ...SHOP.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } };
 
-/** The series about clusters, without the prefix. */
+/** Returns the MemoryCluster series, without the name prefix. */
 async function seriesOf(metrics: Metrics): Promise<string[]> {
   const text = await metrics.registry.metrics();
   return text.split('\n').flatMap((line) => {
@@ -38,7 +38,7 @@ async function seriesOf(metrics: Metrics): Promise<string[]> {
   });
 }
 
-test('shards are told of while they ought to serve', async () => {
+test('shard_serving is exported only for shards that are expected to serve', async () => {
   const metrics = new Metrics();
   const gauges = new ClusterGauges(metrics);
   const serving = async (): Promise<string[]> =>
@@ -63,7 +63,7 @@ test('shards are told of while they ought to serve', async () => {
   expect(await serving()).toEqual([]);
 });
 
-test('backups are judged only where some are due', async () => {
+test('backup_healthy is exported only if backups are expected', async () => {
   const metrics = new Metrics();
   const gauges = new ClusterGauges(metrics);
   for (const [value, expected] of [
@@ -78,7 +78,7 @@ test('backups are judged only where some are due', async () => {
   }
 });
 
-test('a cluster that is gone leaves nothing behind', async () => {
+test('all series of a deleted cluster are removed', async () => {
   const metrics = new Metrics();
   const gauges = new ClusterGauges(metrics);
   const snapshots = [

@@ -1,8 +1,8 @@
 /**
- * What metrics say of each MemoryCluster.
+ * Publishes the Prometheus gauges of each MemoryCluster.
  *
- * Invariant: a series is there only while what it tells of is there, and ought to be as it says: nobody shall be woken
- * for a cluster that is deleted, suspended or not formed yet.
+ * Invariant: a series exists only while its subject exists and is expected to be healthy, so that no alert fires for a
+ * cluster that is deleted, suspended or not formed yet.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
@@ -88,7 +88,7 @@ function backups(
   ];
 }
 
-/** What has to be so while somebody wants the cluster to serve. */
+/** Returns the series that exist only while the cluster is expected to serve. */
 function expected(status: MemoryClusterStatus, labels: Labels): Series[] {
   if (conditionOf(status, 'Ready')?.reason === 'Suspended') return [];
   const series: Series[] = [];
@@ -109,7 +109,7 @@ function conditionOf({ conditions }: MemoryClusterStatus, type: string) {
   return conditions.find((condition) => condition.type === type);
 }
 
-/** Of times in RFC 3339 ('' for none) the last, in seconds; 0 when there is none. */
+/** Returns the latest of the RFC 3339 times in seconds, ignoring ''; 0 if there is none. */
 function newest(times: readonly string[]): number {
   return Math.max(0, ...times.map((time) => (time === '' ? 0 : Date.parse(time) / 1000)));
 }

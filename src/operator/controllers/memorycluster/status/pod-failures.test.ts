@@ -1,4 +1,4 @@
-/** Why a member does not run is said in Kubernetes' own words. */
+/** Tests that the status quotes Kubernetes' reason why a member is not running. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -63,15 +63,15 @@ test.each([
     'ContainerFailing',
     'it ends soon after each start: Error, exit code 1',
   ],
-])('a container that waits for %s is a trouble', (word, said, reason, message) => {
+])('a container that is waiting with %s is a pod failure', (word, said, reason, message) => {
   expect(ofContainers(waiting(word, said))).toEqual({ reason, message });
 });
 
-test('a container that is being made is none', () => {
+test('a container that is being created is not a pod failure', () => {
   expect(ofContainers(waiting('ContainerCreating', ''))).toBeNull();
 });
 
-/** An Event about an object, as the API server lists it. */
+/** Stores an Event in the fake API server. */
 function warn(name: string, note: string, eventTime: string): void {
   server.put('/apis/events.k8s.io/v1/namespaces/app/events', {
     apiVersion: 'events.k8s.io/v1',
@@ -82,7 +82,7 @@ function warn(name: string, note: string, eventTime: string): void {
   });
 }
 
-/** What is found once it has lasted, and was not found before. */
+/** Checks that no failure is reported at first, and returns the failures after `SETTLED_MS`. */
 async function found(
   observed: Observed,
   pods: ReadonlyMap<string, KubeObject>,
@@ -97,7 +97,7 @@ async function found(
   return troubles.find(members, around);
 }
 
-test('no pod: the last Warning about the StatefulSet says why; at most three are asked about', async () => {
+test("a missing pod is explained by the StatefulSet's last Warning, for at most three members", async () => {
   warn('one', 'create Pod failed: exceeded quota: old', '2026-01-01T00:00:00.000000Z');
   warn('two', 'create Pod failed: exceeded quota: new', '2026-01-01T00:01:00.000000Z');
   const spec = { numShards: 5 };
@@ -115,7 +115,7 @@ test('no pod: the last Warning about the StatefulSet says why; at most three are
   );
 });
 
-test('a pod whose claim gets no volume: the Warning about the claim says why', async () => {
+test("a pod whose claim is pending is explained by the claim's Warning", async () => {
   warn('one', 'storageclass "absent" not found', '2026-01-01T00:00:00.000000Z');
   const observed = running();
   const live = new Map(observed.live);
@@ -133,7 +133,7 @@ test('a pod whose claim gets no volume: the Warning about the claim says why', a
   });
 });
 
-test('what a node refuses at first is told only when it lasts', async () => {
+test('a mount failure is reported only if it persists', async () => {
   warn('one', 'MountVolume.SetUp failed: secret "x" not found', '2026-01-01T00:00:00.000000Z');
   const pod = { ...waiting('ContainerCreating', ''), spec: { nodeName: 'node-a' } };
   const pods = new Map([['shop-0001-001-0', pod]]);
@@ -147,7 +147,7 @@ test('what a node refuses at first is told only when it lasts', async () => {
   });
 });
 
-test('where Events may not be read nothing is known, and nothing fails', async () => {
+test('without permission to read Events, no failure is reported and no error is thrown', async () => {
   server.fault = (_, response) => {
     response.writeHead(403).end('{}');
     return 'handled';
@@ -155,7 +155,7 @@ test('where Events may not be read nothing is known, and nothing fails', async (
   expect(await found(running(), new Map())).toEqual([]);
 });
 
-test('the trouble stands in Stalled with its member', () => {
+test('Stalled reports the pod failure and its member', () => {
   const message = 'pull access denied';
   const trouble = { member: 'shop-0001-001', reason: 'ImageUnavailable', message } as const;
   const { status, events } = plan({ ...running(), troubles: [trouble] }, NOW);
@@ -166,7 +166,7 @@ test('the trouble stands in Stalled with its member', () => {
   expect(events.map(({ reason }) => reason)).toContain('ImageUnavailable');
 });
 
-test('a cluster that admits nobody is not Ready, whether its ACL is missing or empty', () => {
+test('a cluster without an enabled user is not Ready, whether its ACL is missing or empty', () => {
   const off = { name: 'default', on: false, passwordSha256: [], noPassword: false };
   const settings = { revision: 1, users: [{ ...off, accessString: 'off -@all' }], parameters: {} };
   const missing = { state: 'missing', name: 'gone', users: [] } as const;
@@ -184,7 +184,7 @@ test('a cluster that admits nobody is not Ready, whether its ACL is missing or e
 test.each([
   ["1 Insufficient memory, 2 node(s) didn't match Pod's node affinity/selector", 'Unschedulable'],
   ["3 node(s) didn't match Pod's node affinity/selector", 'ZoneUnavailable'],
-])('a pod that finds no node (%s): %s, with the words of the scheduler', (said, reason) => {
+])("an unschedulable pod (%s) is reported as %s, with the scheduler's message", (said, reason) => {
   const observed = running();
   const name = 'shop-0001-001';
   const facts = observed.members.get(name);

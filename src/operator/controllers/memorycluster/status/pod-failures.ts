@@ -1,6 +1,6 @@
 /**
- * Why members do not run, in Kubernetes' own words: from the status of their pods where it stands there, else
- * from Events about the StatefulSet, the claim or the pod.
+ * Finds Kubernetes' reason why a member is not running: in the pod's status if it is there, otherwise in the Events of
+ * the StatefulSet, the claim or the pod.
  */
 import { fieldAt, listAt, numberAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -8,14 +8,14 @@ import type { Warnings } from '#kube/warnings.ts';
 import { podName } from '#api/names.ts';
 import type { MemberFacts, Trouble } from '#operator/controllers/memorycluster/observed.ts';
 
-/** What passes within this time is a start like any other. */
+/** A problem that clears within this time is part of a normal start. */
 export const SETTLED_MS = 10_000;
-/** The same of a pod that has a node: volumes and Secrets are mostly refused at the first try there. */
+/** The same limit for a scheduled pod. The first attempt to mount volumes and Secrets often fails. */
 export const MOUNTED_MS = 30_000;
-/** One explains the others mostly, and each is a request. */
+/** Maximum number of failures to look up. One usually explains the others, and each costs a request. */
 const MOST_ASKED = 3;
 
-/** What is known of one cluster. */
+/** The observed objects of one cluster. */
 export interface Surroundings {
   /** `namespace/name`. */
   readonly cluster: string;
@@ -27,7 +27,7 @@ export interface Surroundings {
 export class Troubles {
   readonly #warnings: Warnings;
   readonly #nowMs: () => number;
-  /** Since when members are silent, by `namespace/cluster/member`. */
+  /** When each member stopped responding, by `namespace/cluster/member`. */
   readonly #silentSinceMs = new Map<string, number>();
 
   constructor(warnings: Warnings, nowMs: () => number = () => performance.now()) {
@@ -35,7 +35,7 @@ export class Troubles {
     this.#nowMs = nowMs;
   }
 
-  /** The troubles of the first members that have any, in the order of `members`. */
+  /** Returns the failures of the first few failing members, in the order of `members`. */
   async find(members: Iterable<MemberFacts>, around: Surroundings): Promise<readonly Trouble[]> {
     const nowMs = this.#nowMs();
     const troubles: Trouble[] = [];
@@ -56,7 +56,7 @@ export class Troubles {
     return troubles;
   }
 
-  /** The cluster is gone. */
+  /** Drops the state of a deleted cluster. */
   forget(cluster: string): void {
     for (const key of this.#silentSinceMs.keys()) {
       if (key.startsWith(`${cluster}/`)) this.#silentSinceMs.delete(key);
@@ -96,7 +96,7 @@ export function claimsOf(pod: KubeObject): readonly string[] {
     .filter((name) => name !== '');
 }
 
-/** What the kubelet says of containers that it cannot start. */
+/** Returns the kubelet's reason why it cannot start a container, or null. */
 export function ofContainers(pod: KubeObject | undefined): Omit<Trouble, 'member'> | null {
   for (const container of listAt(pod, 'status', 'containerStatuses')) {
     const reason = stringAt(container, 'state', 'waiting', 'reason');
@@ -105,10 +105,10 @@ export function ofContainers(pod: KubeObject | undefined): Omit<Trouble, 'member
       return { reason: 'ImageUnavailable', message: message || reason };
     }
     if (reason === 'CrashLoopBackOff') {
-      // Its message holds a waiting time, which moves.
+      // The kubelet's message contains the backoff time, which keeps changing, so it is not quoted.
       const ended = fieldAt(container, 'lastState', 'terminated');
       const how = `${stringAt(ended, 'reason')}, exit code ${numberAt(ended, 'exitCode')}`;
-      return { reason: 'ContainerFailing', message: `it ends soon after each start: ${how}` };
+      return { reason: 'ContainerFailing', message: `the container keeps crashing: ${how}` };
     }
     if (reason.endsWith('Error')) {
       return { reason: 'ContainerFailing', message: message || reason };

@@ -1,4 +1,7 @@
-/** The status of a MemoryCluster, from what was observed and planned. Only what changes on events. Pure. */
+/**
+ * Builds the status of a MemoryCluster from the observed state and the plan. The status has no values that change
+ * continuously, so an idle cluster causes no updates. Pure.
+ */
 import { inactiveParameters } from '#node/config/parameters.ts';
 import { inactiveFields } from '#api/inactive.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
@@ -125,7 +128,8 @@ function effective({
     durability: spec.durability,
   };
   if (rollout.held.length === 0) return accepted;
-  // What waits is not in force: so it can be taken back, and less memory is judged anew until the day that it begins.
+  // Deferred values are not effective yet. They can therefore be reverted, and a lower memory limit is validated again
+  // until its rollout starts.
   const { image, engineVersion, resources, maxmemoryBytes, durability } = {
     ...accepted,
     ...view.observed.previous?.effective,
@@ -176,7 +180,7 @@ function reportShard(
     slots,
     state,
     bootstrapped,
-    // The last known one while there is none, so that the next one is noticed as a failover.
+    // While there is no primary, keep the last known one, so that the next one is detected as a failover.
     ...(primary === undefined ? {} : { primary }),
     ...(term === undefined ? {} : { term }),
     members: shard.members.map((member) => {
@@ -217,7 +221,7 @@ function memberState(
 ): MemberStatus['state'] {
   const facts = view.observed.members.get(member.name);
   if (isHealthy(facts)) return 'available';
-  // It runs on: its shard is degraded, and `StorageFits` says why.
+  // The member is still running. Its shard is degraded, and `StorageFits` reports why.
   if (hasFullDisk(facts) && before?.voter === true) return 'available';
   const answers = (facts?.status ?? null) !== null;
   if (answers || before === undefined || before.state === 'creating') return 'creating';
@@ -237,7 +241,10 @@ function certificates(view: ClusterView): Pick<MemoryClusterStatus, 'certificate
   };
 }
 
-/** A shard's primary is another than before: planned when the old one is still fine. */
+/**
+ * Detects a change of primary. It counts as a switchover if the old primary is still healthy, has a full disk or is
+ * terminating.
+ */
 function lastFailover(
   view: ClusterView,
   shards: readonly ShardStatus[],

@@ -1,4 +1,7 @@
-/** A cluster deleted and made again with the same name: its data is reached by its id, and never formed over. */
+/**
+ * Tests a cluster that is deleted and recreated with the same name: it can adopt the old data by cluster ID and never
+ * overwrites it.
+ */
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -24,13 +27,15 @@ function condition(observed: Observed, type: string) {
   return plan(observed, NOW).status.conditions.find((candidate) => candidate.type === type);
 }
 
-/** The cluster was deleted and is made again: of what `before` had only the claims are there. */
+/** Returns a recreated cluster. Only the claims of `before` remain. */
 function madeAgain(spec: object, before = serving()): Observed {
   const claims = [...before.live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
   return { ...created({ spec }), live: new Map(claims) };
 }
 
-/** Members run on the adopted volumes of `before` and lead themselves; nobody has given them a record. */
+/**
+ * Returns members that run on the adopted volumes of `before` and have a leader, but no bootstrap record ConfigMap yet.
+ */
 function running(before = serving({}, 7)): Observed {
   const again = madeAgain(adopting, before);
   const { certificates, members } = before;
@@ -38,7 +43,7 @@ function running(before = serving({}, 7)): Observed {
   return { ...withApplied(issued, plan(issued, NOW).actions), members };
 }
 
-test('claims of a deleted cluster are in the way, and the message names both ways out', () => {
+test('claims of a deleted cluster block a new one, and the message names both fixes', () => {
   const result = condition(madeAgain({}), 'Stalled');
   expect(result).toMatchObject({
     reason: 'ForeignVolume',
@@ -51,7 +56,7 @@ test('claims of a deleted cluster are in the way, and the message names both way
   expect(actions.filter((line) => /make-ca|Claim|StatefulSet/.test(line))).toEqual([]);
 });
 
-test('an adopting cluster gets its CA for the id of the claims, also in place of one for another id', () => {
+test("an adopting cluster gets a peer CA with the claims' cluster ID, even if it has a CA with another ID", () => {
   const again = madeAgain(adopting);
   const makeCa = { type: 'make-ca', ca: 'peer', clusterId: CLUSTER_ID };
   expect(plan(again, NOW).actions).toContainEqual(makeCa);
@@ -62,7 +67,7 @@ test('an adopting cluster gets its CA for the id of the claims, also in place of
   expect(news(plan({ ...again, certificates }, NOW))).toContain('apply StatefulSet shop-0001-001');
 });
 
-test('the CA that clients know lives as long as the claims, and is taken over with them', () => {
+test('the client CA is owned by the claims and is adopted with them', () => {
   const base = serving();
   const withUids = withChangedClaims(base, (claim) => {
     const { metadata } = claim;
@@ -78,7 +83,7 @@ test('the CA that clients know lives as long as the claims, and is taken over wi
   expect(plan(madeAgain(adopting), NOW).actions).toContainEqual(makeCa);
 });
 
-test('the record is the one that the disks keep, also after members were replaced', () => {
+test('the bootstrap record is restored from the disks, even after members were replaced', () => {
   const before = serving({}, 7);
   const record = before.records.get('0001');
   const replaced = withMember(before, changed(before, 'shop-0001-002', { memberId: 'new' }));
@@ -86,7 +91,7 @@ test('the record is the one that the disks keep, also after members were replace
   expect(create).toMatchObject({ manifest: { data: { 'record.json': JSON.stringify(record) } } });
 });
 
-test('the users of the new cluster come into force over those that the volumes bring', () => {
+test('the users of the new cluster replace those stored on the volumes', () => {
   const observed = running(serving({}, 7));
   expect(news(plan(observed, NOW))).toContain('store-settings 8');
   const stored = { ...observed, settings: openSettings(8) };
@@ -96,7 +101,7 @@ test('the users of the new cluster come into force over those that the volumes b
   expect(news(plan(recorded, NOW)).filter(isSettings)).toEqual(['put-settings shop-0001-001']);
 });
 
-test('a volume that was lost is a new member of the adopted shard', () => {
+test('a member whose volume was lost joins the adopted shard as a new member', () => {
   const observed = running();
   const empty: Partial<MemberStatus> = {
     memberId: 'new',
@@ -139,7 +144,7 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
     { '002': { record: null } },
     'the image of shop-0001-002 is too old',
   ],
-])('%s: nothing is formed, and it is said', (_, statuses, message) => {
+])('%s: no shard is formed, and the reason is reported', (_, statuses, message) => {
   let observed = running();
   for (const [place, status] of Object.entries(statuses)) {
     observed = withMember(observed, changed(observed, `shop-0001-${place}`, status));
@@ -178,7 +183,7 @@ test.each<[string, Observed, string]>([
     madeAgain({ ...adopting, numReplicasPerShard: 0 }),
     'a shard had 2 data and 1 log members, not 1 and 2',
   ],
-])('%s: nothing is built, and the message says what does not fit', (_, observed, message) => {
+])('%s: nothing is created, and the message names the mismatch', (_, observed, message) => {
   expect(plan(observed, NOW).actions).toEqual([]);
   expect(condition(observed, 'Accepted')).toMatchObject({
     reason: 'AdoptionRefused',
@@ -190,7 +195,7 @@ function withSpec(observed: Observed, spec: object): Observed {
   return { ...observed, cluster: created({ spec }).cluster };
 }
 
-test('adoptClusterId may stay in the manifest for ever; one of another cluster changes nothing', () => {
+test("adoptClusterId can stay in the manifest, and another cluster's ID changes nothing", () => {
   const same = withSpec(serving(), adopting);
   expect(news(plan(same, NOW))).toEqual([]);
   expect(condition(same, 'Accepted')?.reason).toBe('Accepted');
@@ -199,7 +204,7 @@ test('adoptClusterId may stay in the manifest for ever; one of another cluster c
   expect(condition(other, 'Accepted')?.reason).toBe('AdoptionRefused');
 });
 
-test('a record that was lost while its shard lives is given back when the own id is named', () => {
+test("a running shard's lost bootstrap record is restored if adoptClusterId is the cluster's own ID", () => {
   const lost = { ...serving(), records: new Map() };
   expect(condition(lost, 'Stalled')?.message).toContain(
     `set storage.adoptClusterId to ${CLUSTER_ID}`,
@@ -209,7 +214,7 @@ test('a record that was lost while its shard lives is given back when the own id
   );
 });
 
-test('a newer claim of another cluster does not take the place of the one with the data', () => {
+test('a newer claim of another cluster does not replace the claim with the data', () => {
   const observed = serving();
   const live = new Map(observed.live);
   withChangedClaims(observed, (claim) => {

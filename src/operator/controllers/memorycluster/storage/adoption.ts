@@ -1,7 +1,7 @@
 /**
- * A cluster that is made again can take over the claims that one of its name left behind: by
- * `storage.adoptClusterId`. Judged before anything is built, from what the claims say of themselves; what is on
- * their volumes `#operator/topology/formation.ts` judges. Pure.
+ * Validates `storage.adoptClusterId`, with which a recreated cluster adopts the claims of a deleted cluster of the same
+ * name. This check uses the claims' metadata and runs before anything is created. `#operator/topology/formation.ts`
+ * checks the content of the volumes. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -10,7 +10,7 @@ import { memberCounts, parseMemberName, shardNumber } from '#operator/topology/m
 import type { Member } from '#operator/topology/members.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
-/** Why `storage.adoptClusterId` cannot be as it is; null when it can. */
+/** Returns why `storage.adoptClusterId` is rejected, or null if it is acceptable. */
 export function adoptionProblem(
   observed: Observed,
   spec: MemoryClusterSpec,
@@ -20,23 +20,23 @@ export function adoptionProblem(
   if (id === '') return null;
   if (!isNew) {
     const own = observed.certificates.peerCa?.clusterId ?? id;
-    return own === id ? null : `this cluster is ${own} and has volumes of its own`;
+    return own === id ? null : `this cluster has the ID ${own} and its own volumes`;
   }
   const claims = claimsOf(observed);
   const adopted = claims.filter((claim) => clusterIdOf(claim) === id).flatMap(memberOf);
   if (adopted.length > 0) return shapeProblem(adopted, spec);
   const others = new Set(claims.map(clusterIdOf).filter((other) => other !== ''));
   return others.size > 0
-    ? `the claims that are there belong to the cluster ${[...others].join(', ')}`
-    : 'it left no claim here; take the field out to begin with an empty cluster';
+    ? `the existing claims belong to cluster ${[...others].join(', ')}`
+    : 'no claims of that cluster exist; remove the field to create an empty cluster';
 }
 
-/** The claims of members of the cluster's name, whosever data they hold. */
+/** Returns the unretired claims that are labeled with the cluster's name, whichever cluster ID they have. */
 export function claimsOf(observed: Pick<Observed, 'live'>): readonly KubeObject[] {
   return allClaimsOf(observed).filter((claim) => !isRetired(claim));
 }
 
-/** Also those that members have left behind who were taken away. */
+/** Like `claimsOf`, but includes retired claims. */
 export function allClaimsOf({ live }: Pick<Observed, 'live'>): readonly KubeObject[] {
   return [...live.values()].filter(({ kind }) => kind === 'PersistentVolumeClaim');
 }
@@ -45,12 +45,12 @@ export function isRetired({ metadata }: KubeObject): boolean {
   return metadata.labels?.[LABELS.retired] !== undefined;
 }
 
-/** The cluster whose data a claim holds; '' when it does not say. */
+/** Returns the ID of the cluster whose data the claim holds; '' if the claim has no such annotation. */
 export function clusterIdOf(claim: KubeObject): string {
   return claim.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
 }
 
-/** How the disks of members are made to begin empty. */
+/** The remedy, used in status messages, that gives members empty disks. */
 export const REMOVE_CLAIMS = 'delete the claims';
 
 function memberOf({ metadata: { name } }: KubeObject): readonly Member[] {
@@ -58,14 +58,17 @@ function memberOf({ metadata: { name } }: KubeObject): readonly Member[] {
   return member === undefined ? [] : [member];
 }
 
-/** A claim may be lost, so fewer members than asked for may be right; more are not, nor other shards. */
+/**
+ * Compares the claims with the spec. Claims can be lost, so they may show fewer members than the spec, but not more,
+ * and not other shards.
+ */
 function shapeProblem(had: readonly Member[], spec: MemoryClusterSpec): string | null {
-  // A name that is missing is that of a shard that was taken away, or whose claims are lost.
+  // A gap in the shard numbers is a shard that was removed or whose claims are lost.
   const shards = new Set(had.map(({ shard }) => shardNumber(shard)));
   const most = Math.max(...shards);
   if (spec.numShards < shards.size || spec.numShards > most) {
     const was = most === shards.size ? `${most}` : `${shards.size} to ${most}`;
-    return `by its claims numShards was ${was}, not ${spec.numShards}`;
+    return `the claims show that numShards was ${was}, not ${spec.numShards}`;
   }
   const last = (wanted: Member['kind']): number =>
     Math.max(0, ...had.filter(({ kind }) => kind === wanted).map(({ ordinal }) => ordinal));

@@ -1,4 +1,4 @@
-/** Every volume of a shard is lost: a person is told, and nothing is formed in its place. */
+/** Tests the loss of all volumes of a shard: the operator reports it and does not form the shard again by itself. */
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -25,7 +25,7 @@ const EMPTY: Partial<MemberStatus> = {
   settingsRevision: 0,
 };
 
-/** Members of these names came back with empty disks. */
+/** Returns a cluster in which the named members have returned with empty disks. */
 function withEmptyDisks(...names: readonly string[]): Observed {
   return names.reduce(
     (observed, name) =>
@@ -36,7 +36,7 @@ function withEmptyDisks(...names: readonly string[]): Observed {
 
 const ALL = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 
-test('conditions and Events say that the data is lost and what to do; members are told nothing', () => {
+test('conditions and Events report the data loss and the fix, and no member is changed', () => {
   const { status, events, ...rest } = plan(withEmptyDisks(...ALL), NOW);
   const message =
     'every member of shard 0001 has an empty disk: what the shard held is lost, unless its volumes can be brought ' +
@@ -58,13 +58,13 @@ test('conditions and Events say that the data is lost and what to do; members ar
   expect(told).toEqual([]);
 });
 
-test('with one disk left it is the majority that is lost', () => {
+test('if one disk survives, the reason is MajorityLost', () => {
   const { status } = plan(withEmptyDisks(ALL[0], ALL[1]), NOW);
   const stalled = status.conditions.find(({ type }) => type === 'Stalled');
   expect(stalled?.reason).toBe('MajorityLost');
 });
 
-test('without its record the shard is formed anew, by a person who deleted it', () => {
+test('the shard is formed again after an administrator deletes its bootstrap record', () => {
   const forgotten = { ...withEmptyDisks(...ALL), records: new Map() };
   expect(news(plan(forgotten, NOW))).toContain('create ConfigMap shop-0001-identity');
 });

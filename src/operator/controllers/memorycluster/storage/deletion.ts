@@ -1,7 +1,8 @@
 /**
- * Decides when a deleted cluster may go. Two finalizers can keep it running: one while `deletionProtection` is set, and
- * one until its final Snapshot is complete. The chart's admission policy normally refuses the deletion of a protected
- * cluster; the finalizer covers the cases that admission does not see, such as the deletion of the CRD. Pure.
+ * Decides when the deletion of a cluster may complete. Two finalizers can keep the cluster running: one while
+ * `deletionProtection` is set, and one until its final Snapshot is complete. The chart's admission policy normally
+ * refuses the deletion of a protected cluster; the finalizer covers the cases that admission does not see, such as the
+ * deletion of the CRD. Pure.
  */
 import { isPlace } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
@@ -16,10 +17,10 @@ import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshot
 type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
 export interface DeletionPlan {
-  /** null: the finalizers are already right. */
+  /** null if the finalizers need no change. */
   readonly finalizers: readonly string[] | null;
   readonly actions: readonly Action[];
-  /** Why a deleted cluster keeps running; null if it is not deleted or may go. */
+  /** Why a deleted cluster keeps running; null if it is not deleted or nothing blocks the deletion. */
   readonly heldBy: 'protection' | 'snapshot' | null;
   /** The condition to report if the deletion needs an administrator. */
   readonly stalled: Intent | null;
@@ -114,7 +115,7 @@ function isFinalOf(snapshot: SnapshotFacts, view: ClusterView, deletedAt: string
   );
 }
 
-/** The finalizers with exactly `wanted` of ours; null if that is no change. */
+/** Returns the finalizers with Holdfast's own set to exactly `wanted`; null if nothing changes. */
 function withOurs(present: readonly string[], wanted: readonly string[]): readonly string[] | null {
   const ours: readonly string[] = [FINALIZERS.deletionProtection, FINALIZERS.finalSnapshot];
   const kept = present.filter((one) => !ours.includes(one) || wanted.includes(one));

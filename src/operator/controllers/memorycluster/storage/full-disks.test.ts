@@ -12,7 +12,7 @@ import {
 const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 const disk = { everFormed: true, healthy: false, freeBytes: 0, totalBytes: 2e9 };
 
-/** @param ready whose pod is ready all the same */
+/** @param ready the member whose pod is ready despite its full disk */
 function full(names: readonly string[], ready: string, specHash?: string): Observed {
   let observed = serving();
   for (const name of names) {

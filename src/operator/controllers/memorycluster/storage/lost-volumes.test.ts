@@ -1,4 +1,4 @@
-/** A node that is gone for good takes local volumes with it: whose volume it was gets a new one, but not too soon. */
+/** Tests that a member whose local volume was lost with its node gets a new volume, but only after a delay. */
 import { expect, test } from 'vitest';
 import { LABELS } from '#api/names.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -17,18 +17,18 @@ const ELSEWHERE = '0/2 nodes are available: 2 node(s) had volume node affinity c
 
 const OTHER_ZONES = "0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector";
 
-/** Each in the zone of its letter. */
+/** Returns nodes, each in the zone with the same letter. */
 function nodes(...names: readonly string[]): Observed['nodes'] {
   return new Map(names.map((name) => [name, name.replace('node', 'zone')]));
 }
 
-/** The zone of the member had no node but the one that is gone, and the scheduler tells of others only. */
+/** The deleted node was the only one in the member's zone, so the scheduler's message covers only other zones. */
 function withoutZone(spec: object = {}): Observed {
   const observed = waiting(30, OTHER_ZONES, spec);
   return { ...observed, nodes: nodes('node-a', 'node-c'), zones: ['zone-a', 'zone-c'] };
 }
 
-/** The member has waited for a node for so many minutes, and its volume was made for one that is gone. */
+/** The member has been unschedulable for `minutes`, and its volume was provisioned for a deleted node. */
 function waiting(minutes: number, unschedulable = ELSEWHERE, spec: object = {}): Observed {
   const base = withChangedClaims(serving({ spec }), (claim) => {
     const { metadata } = claim;
@@ -48,7 +48,7 @@ function marked(observed: Observed): readonly string[] {
   );
 }
 
-test('after half an hour its claim is left behind, an Event says so, and the member gets another one', () => {
+test('after 30 minutes the claim is retired, an Event is recorded, and the member gets a new claim', () => {
   const observed = waiting(30);
   expect(marked(observed)).toEqual([CLAIM]);
   const told = plan(observed, NOW).events.find(({ reason }) => reason === 'VolumeGone');
@@ -72,7 +72,7 @@ test('after half an hour its claim is left behind, an Event says so, and the mem
   expect(marked(left)).toEqual([]);
 });
 
-test('a member whose zone has no node left gets its volume in another zone, if the spec names none', () => {
+test('a member whose zone has no nodes left gets a volume in another zone, unless the spec lists zones', () => {
   const observed = withoutZone();
   expect(marked(observed)).toEqual([CLAIM]);
   const zones = ['zone-a', 'zone-b', 'zone-c'];
@@ -89,6 +89,6 @@ test.each<[string, Observed]>([
     'the shard has no primary',
     withMember(waiting(60), changed(serving(), 'shop-0001-001', { role: 'replica', lease: false })),
   ],
-])('its claim stays while %s', (_, observed) => {
+])('the claim is not retired if %s', (_, observed) => {
   expect(marked(observed)).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /**
- * Members whose volume went with its node: that is not a node of this Kubernetes any more, and no other can have the
- * volume. After a while (half an hour) their claim is marked as one that was left behind, so that they begin anew with
- * an empty disk, as after any lost one; it stays, for a person who still finds something in it. Pure.
+ * Replaces a member's volume if its node was removed from Kubernetes and no other node can access the volume. After a
+ * delay (30 minutes by default) the claim is labeled as retired, and the member rejoins with an empty disk, as after
+ * any disk loss. The claim is kept in case an administrator can still recover data from it. Pure.
  */
 import type { EventInput } from '#operator/runtime/recorder.ts';
 import type { Member } from '#operator/topology/members.ts';
@@ -24,10 +24,10 @@ interface GoneVolume {
 
 /** @param now RFC 3339 */
 export function goneVolumes(view: ClusterView, now: string): readonly GoneVolume[] {
-  // Who may not read nodes knows of none that it is gone.
+  // Without permission to read nodes, the operator cannot know that a node is gone.
   if (view.observed.nodes.size === 0) return [];
   return view.shards.flatMap(({ primary, members }) => {
-    // Without a primary nobody new can join, and the old disk may be the last.
+    // Without a primary no new member can join, and the old disk may hold the last copy.
     return primary === undefined ? [] : members.flatMap((member) => volumeOf(view, member, now));
   });
 }
@@ -45,14 +45,14 @@ function volumeOf(view: ClusterView, member: Member, now: string): readonly Gone
   return [{ member: member.name, node, claim: name, uid }];
 }
 
-/** No node has the volume, and another one could have a new one. */
+/** Returns true if no node can access the volume, but a new volume could be provisioned on another node. */
 function isOutOfReach(
   { observed, intent, zones }: ClusterView,
   { name }: Member,
   { unschedulable }: PodFacts,
 ): boolean {
   if (VOLUME_ELSEWHERE.test(unschedulable)) return true;
-  // Of a member that is bound to its zone the scheduler asks no node of others for volumes.
+  // If a member is bound to a zone, the scheduler does not check volume affinity on nodes in other zones.
   if (unschedulable === '' || intent.zoneSpread !== 'Required') return false;
   const zone = zones.get(name) ?? '';
   const usable = usableZones(intent.spec.topology.zones, observed.zones);
@@ -64,6 +64,6 @@ export function replacementOf({ claim, uid }: GoneVolume): Action {
 }
 
 export function tellOf({ member, node, claim, uid }: GoneVolume): EventInput {
-  const note = `the node ${node} is gone, and with it the volume of ${member}, which gets a new one; the claim ${claim} stays`;
+  const note = `node ${node} no longer exists, so ${member} lost its volume and gets a new one; claim ${claim} is kept`;
   return { type: 'Warning', reason: 'VolumeGone', action: 'Replace', note, occasion: uid };
 }

@@ -1,4 +1,4 @@
-/** Where volumes cannot be expanded members get new ones, and never more than one disk is missing for that. */
+/** Tests the replacement of volumes that cannot be expanded. At most one disk is missing at any time. */
 import { expect, test } from 'vitest';
 import { LABELS } from '#api/names.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -19,7 +19,7 @@ const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l0
 const CANNOT =
   'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize';
 
-/** The spec asks for `size`, and the claims of `small` were refused that. */
+/** The spec requests `size`, and expansion was rejected for the claims of the members in `small`. */
 function refused({
   small = [PRIMARY, REPLICA, LOG],
   message = CANNOT,
@@ -54,18 +54,18 @@ function leftBehind(observed: Observed, member: string): Observed {
   });
 }
 
-/** What is done to the claims that are there. */
+/** Returns the actions that retire or delete existing claims. */
 function givenUp(observed: Observed): readonly string[] {
   return inShort(plan(observed, NOW)).filter((line) => /^(mark-retired|remove-object)/.test(line));
 }
 
-test('one claim is left behind at a time: of log members first, of the primary last', () => {
+test('claims are retired one at a time, log members first and the primary last', () => {
   expect(givenUp(refused())).toEqual([`mark-retired ${LOG}-1`]);
   expect(givenUp(refused({ small: [PRIMARY, REPLICA] }))).toEqual([`mark-retired ${REPLICA}-1`]);
   expect(givenUp(refused({ small: [PRIMARY] }))).toEqual([`mark-retired ${PRIMARY}-1`]);
 });
 
-test('that is told as work under way, not as an obstacle', () => {
+test('the replacement is reported as Reconciling, not as Stalled', () => {
   const { status, events } = plan(refused(), NOW);
   expect(reasonOf(status, 'Reconciling')).toBe('ReplacingVolumes');
   expect(reasonOf(status, 'Stalled')).toBe('');
@@ -73,7 +73,7 @@ test('that is told as work under way, not as an obstacle', () => {
   expect(reasonOf(plan(leftBehind(refused(), LOG), NOW).status, 'Stalled')).toBe('');
 });
 
-test('its member is evicted to a new claim, and meanwhile no other is given up, nor the old one deleted', () => {
+test('the member is evicted to a new claim, and meanwhile no other claim is retired and the old one is kept', () => {
   const result = plan(leftBehind(refused({ reclaimPolicy: 'Delete' }), LOG), NOW);
   expect(inShort(result)).toContain(`apply PersistentVolumeClaim ${LOG}-2`);
   expect(news(result).filter((line) => !line.startsWith('keep-ca'))).toEqual([
@@ -82,7 +82,7 @@ test('its member is evicted to a new claim, and meanwhile no other is given up, 
   ]);
 });
 
-test('a primary hands over before', () => {
+test('a primary switches over first', () => {
   const lines = news(plan(leftBehind(refused({ small: [PRIMARY] }), PRIMARY), NOW));
   expect(lines).toContain(`hand-over ${PRIMARY}`);
   expect(lines.join()).not.toContain('restart-pod');
@@ -93,14 +93,14 @@ test.each<[string, string, Parameters<typeof changed>[2]]>([
   ['a new disk has no vote yet', REPLICA, { memberId: 'new' }],
   ['nobody leads', PRIMARY, { role: 'replica', lease: false }],
   ['the primary has no follower with its log', PRIMARY, { followers: [] }],
-])('no claim is given up while %s', (_, member, status) => {
+])('no claim is retired while %s', (_, member, status) => {
   expect(givenUp(withMember(refused(), changed(refused(), member, status)))).toEqual([]);
 });
 
 test.each([
   ['a quota refuses', { message: 'exceeded quota: full' }],
   ['a person has made the volumes', { isProvisioned: false }],
-])('claims stay, and a person is told, where %s', (_, input) => {
+])('claims are kept and Stalled is reported if %s', (_, input) => {
   expect(givenUp(refused(input))).toEqual([]);
   expect(reasonOf(plan(refused(input), NOW).status, 'Stalled')).toBe('Refused');
 });
@@ -112,7 +112,7 @@ test('new volumes wait for a maintenance window', () => {
   expect(givenUp(refused({ maintenanceWindow: 'thu:00:00-thu:01:00' }))).toHaveLength(1);
 });
 
-test('claims stay when the size was taken back', () => {
+test('claims are kept if the size change was reverted', () => {
   expect(givenUp(refused({ size: '10Gi' }))).toEqual([]);
 });
 
@@ -120,7 +120,7 @@ test.each([
   ['Delete', ['remove-object shop-0001-003-1']],
   ['Retain', []],
 ])(
-  'when all are at rest, reclaimPolicy %s says what becomes of an old claim',
+  'once all members are stable, reclaimPolicy %s decides whether an old claim is deleted',
   (reclaimPolicy, expected) => {
     const observed = refused({ small: [], reclaimPolicy });
     const key = 'PersistentVolumeClaim/shop-0001-003-1';

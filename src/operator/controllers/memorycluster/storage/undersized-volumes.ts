@@ -1,9 +1,9 @@
 /**
- * Volumes that are smaller than the spec says, of a StorageClass that cannot expand them. Their members get new ones,
- * one in the whole cluster at a time and only while nothing else is amiss: the claim is marked as left behind, which
- * gives the member its turn (rollout.ts), and it comes back as after any lost disk. No claim is deleted before its
- * successor votes. A volume that a person has ordered to be rebuilt (rollout/requested-operations.ts) goes the same
- * way. Pure.
+ * Replaces volumes that are smaller than the spec requires if their StorageClass cannot expand them. One volume in the
+ * cluster is replaced at a time, and only while everything else is healthy. The claim is labeled as retired, the
+ * rollout restarts the member (rollout/rollout.ts), and the member rejoins as after any disk loss. No claim is deleted
+ * before the member on the new disk is a voter. A requested rebuild (rollout/requested-operations.ts) uses the same
+ * steps. Pure.
  */
 import { parseQuantity } from '#api/schema/quantity.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -29,9 +29,9 @@ import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/req
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 
-/** The API server's words. What a quota or a webhook refuses, a new claim would not mend. */
+/** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
 const CANNOT_EXPAND = 'must support resize';
-/** On claims whose volume was made for them. Where a person made it, there may be no other one. */
+/** This annotation marks dynamically provisioned volumes. A manually created volume may have no replacement. */
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
 const OUTGROWN = 'outgrown';
 const REBUILT = 'rebuilt';
@@ -48,7 +48,7 @@ interface VolumePlan {
 
 const NOTHING: VolumePlan = { actions: [], events: [] };
 
-/** Those that are still to be replaced. */
+/** Returns the volumes that still have to be replaced. */
 export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   const { observed, claimGenerations } = view;
   const refusals = observed.obstacles.filter(({ message }) => message.includes(CANNOT_EXPAND));
@@ -64,7 +64,7 @@ export function outgrownVolumes(view: ClusterView): readonly Volume[] {
   });
 }
 
-/** The obstacles that a person has to see to: not the claims that are being replaced. */
+/** Returns the apply errors that an administrator must fix. Excludes claims that are being replaced. */
 export function lastingObstacles(view: ClusterView): readonly Obstacle[] {
   const { obstacles, live } = view.observed;
   const replaced = new Set(outgrownVolumes(view).map(({ claim }) => claim));
@@ -84,13 +84,13 @@ export function planVolumes(
   const { holdsBack, stranded } = rollout;
   const due = holdsBack ? [] : outgrownVolumes(view);
   const outgrown = due.filter(({ member }) => !stranded.has(member.shard));
-  // In a stranded shard the successor of a claim may not vote yet.
+  // In a stranded shard, the member on the new claim may not be a voter yet.
   const removed = stranded.size === 0 ? removals(view) : [];
   if (outgrown.length + removed.length === 0 || !isAtRest(view, rollout)) return NOTHING;
   const next = nextOf(view, outgrown);
   if (next === undefined) return { actions: removed, events: [] };
   const { name, uid = '' } = next.claim.metadata;
-  const note = `the claim ${name} cannot grow: ${next.member.name} gets a new volume of ${volumeSizeOf(view, next.member)}`;
+  const note = `claim ${name} cannot be expanded, so ${next.member.name} gets a new volume of ${volumeSizeOf(view, next.member)}`;
   return {
     actions: [
       ...removed,
@@ -100,7 +100,10 @@ export function planVolumes(
   };
 }
 
-/** With a member that is not healthy nothing comes to rest: it goes as soon as the others are a majority. */
+/**
+ * A cluster with an unhealthy member never becomes stable, so that member is rebuilt as soon as the others are a
+ * majority.
+ */
 function planRebuild(
   view: ClusterView,
   rollout: RolloutPlan,
@@ -109,7 +112,7 @@ function planRebuild(
   const waits = isHealthy(view.observed.members.get(member.name)) && !isAtRest(view, rollout);
   if (waits || view.context.spec.suspend || !canSpare(view, member)) return NOTHING;
   const { name, uid = '' } = claim.metadata;
-  const note = `${member.name} gives up the claim ${name} as ordered, and gets a new volume`;
+  const note = `rebuilding ${member.name} as requested: claim ${name} is replaced with a new volume`;
   return {
     actions: [{ type: 'mark-retired', kind: 'PersistentVolumeClaim', name, uid, state: REBUILT }],
     events: [
@@ -118,7 +121,7 @@ function planRebuild(
   };
 }
 
-/** In the order of restarts. */
+/** Returns the next volume to replace, in rollout order. */
 function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume | undefined {
   const next = nextRolloutStep(
     outgrown.map(({ member: { name, shard } }) => {
@@ -129,7 +132,10 @@ function nextOf({ observed }: ClusterView, outgrown: readonly Volume[]): Volume 
   return outgrown.find(({ member }) => next.step === 'restart' && member.name === next.member);
 }
 
-/** Every member runs on its newest claim, votes and has the log. Slots may move: they stop for the member's turn. */
+/**
+ * Returns true if every member runs on its newest claim, votes and has caught up. Slots may be migrating, because the
+ * restart pauses that.
+ */
 function isAtRest(view: ClusterView, { outdated, stranded }: RolloutPlan): boolean {
   const isDue = ({ name, shard }: Member) => !stranded.has(shard) && outdated.includes(name);
   if (view.context.spec.suspend || view.members.some(isDue)) return false;
@@ -144,7 +150,7 @@ function isWhole(shard: ShardView): boolean {
   return followers.filter(({ caughtUp }) => caughtUp).length === members.length - 1;
 }
 
-/** Old claims stay where those of a deleted cluster do. */
+/** Deletes the replaced claims, unless `reclaimPolicy` is `Retain`. */
 function removals({ observed, context, clusterId }: ClusterView): readonly Action[] {
   if (context.spec.storage.reclaimPolicy === 'Retain') return [];
   return allClaimsOf(observed).flatMap((claim): readonly Action[] => {

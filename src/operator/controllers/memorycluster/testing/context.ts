@@ -1,4 +1,6 @@
-/** What controllers work with, over a real client, for tests that look at what is written; nothing is cached. */
+/**
+ * Creates a controller context with a real API client and no caches, for tests that check which objects are written.
+ */
 import { SecretReader } from '#operator/controllers/secrets.ts';
 import type { World } from '#operator/controllers/context.ts';
 import { Applier } from '#kube/apply.ts';

@@ -1,4 +1,4 @@
-/** Observations for tests: a cluster at each stage of its life, to be changed in one respect. */
+/** Builds observed states for tests: a cluster at each stage of its life, and helpers that change one aspect of it. */
 import { parseManifest } from '#api/schema/parse.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
@@ -30,7 +30,7 @@ export interface ClusterInput {
   readonly status?: MemoryClusterStatus;
 }
 
-/** The object as its user wrote it. */
+/** Returns the MemoryCluster object as a user would write it. */
 function clusterObject(input: ClusterInput): KubeObject {
   return {
     apiVersion: 'holdfast.dev/v1alpha1',
@@ -47,7 +47,7 @@ function clusterObject(input: ClusterInput): KubeObject {
   };
 }
 
-/** Just created: nothing is there. */
+/** Returns a newly created cluster that has no objects yet. */
 export function created(input: ClusterInput = {}): Observed {
   const object = clusterObject(input);
   const cluster = parseManifest('MemoryCluster', object);
@@ -103,7 +103,7 @@ function silent(name: string): MemberFacts {
   return { name, pod: null, status: null, error: 'it has no pod', peersHash: '' };
 }
 
-/** What the API server makes of the objects that a plan applies. */
+/** Adds the objects that the actions apply or create, as the API server would. */
 export function withApplied(observed: Observed, actions: readonly Action[]): Observed {
   const live = new Map(observed.live);
   for (const action of actions) {
@@ -114,7 +114,7 @@ export function withApplied(observed: Observed, actions: readonly Action[]): Obs
   return { ...observed, live };
 }
 
-/** With every claim as `change` makes it. */
+/** Applies `change` to every claim. */
 export function withChangedClaims(
   observed: Observed,
   change: (claim: KubeObject) => KubeObject,
@@ -126,7 +126,9 @@ export function withChangedClaims(
   return { ...observed, live: new Map(live) };
 }
 
-/** CAs, certificates, settings and objects are there; pods run and answer; no disk belongs to a shard. */
+/**
+ * Returns a cluster whose CAs, certificates, settings and objects exist and whose members respond. No shard is formed.
+ */
 export function running(input: ClusterInput = {}): Observed {
   const bare = created(input);
   const members = membersOf(input);
@@ -160,7 +162,7 @@ export function running(input: ClusterInput = {}): Observed {
   };
 }
 
-/** Formed and serving; `revision` of the settings is applied. */
+/** Returns a formed, serving cluster that has applied the settings `revision`. */
 export function serving(input: ClusterInput = {}, revision = 1): Observed {
   const base = running(input);
   const members = membersOf(input);
@@ -212,7 +214,7 @@ export function openSettings(revision: number): Settings {
   return { revision, users: [everyone], parameters: {} };
 }
 
-/** The facts of a member with another status. */
+/** Returns a member's observed state with the given status fields overridden. */
 export function changed(
   observed: Observed,
   name: string,
@@ -224,7 +226,7 @@ export function changed(
   return { ...facts, status: { ...before, ...status } };
 }
 
-/** The observation with other facts of one member. */
+/** Replaces the observed state of one member. */
 export function withMember(observed: Observed, facts: MemberFacts): Observed {
   return { ...observed, members: new Map(observed.members).set(facts.name, facts) };
 }
@@ -305,7 +307,7 @@ function formedStatus(
   };
 }
 
-/** Actions in short: their types, with what they are about. */
+/** Summarizes each action as its type and target. */
 export function inShort({ actions }: Plan): readonly string[] {
   return actions.map((action) => {
     switch (action.type) {
@@ -343,14 +345,14 @@ export function inShort({ actions }: Plan): readonly string[] {
   });
 }
 
-/** Without the objects that every plan compares. */
+/** Like `inShort`, but omits the `apply` actions that every plan contains. */
 export function news(result: Plan): readonly string[] {
   return inShort(result).filter(
     (line) => !line.startsWith('apply ') || line.includes('StatefulSet'),
   );
 }
 
-/** '' when the condition is not there. */
+/** Returns the reason of a condition; '' if the condition is absent. */
 export function reasonOf(status: MemoryClusterStatus, type: string): string {
   return status.conditions.find((condition) => condition.type === type)?.reason ?? '';
 }

@@ -1,4 +1,6 @@
-/** A cluster from look to look, for tests of restarts: Kubernetes and the members do at once what a plan asks for. */
+/**
+ * Simulates a cluster across reconciles, for rollout tests. Kubernetes and the members execute each plan immediately.
+ */
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
 import type { Observed, PodFacts } from '#operator/controllers/memorycluster/observed.ts';
@@ -22,7 +24,7 @@ export const [PRIMARY, REPLICA, LOG] = ['shop-0001-001', 'shop-0001-002', 'shop-
 export class Looks {
   observed: Observed;
   now = NOW;
-  /** What clients or disks have noticed, in short. */
+  /** A summary of the disruptive actions so far: restarts, switchovers and claim changes. */
   readonly deeds: string[] = [];
   readonly #spec: object;
   readonly #starting = new Set<string>();
@@ -33,7 +35,7 @@ export class Looks {
     this.look();
   }
 
-  /** The object as a person writes it anew: `spec` over the first one, and commands by their names. */
+  /** Updates the object as a user would: merges `spec` over the initial spec and sets the command annotations. */
   write(spec: object, commands: Readonly<Record<string, string>> = {}): this {
     const annotations = Object.fromEntries(
       Object.entries(commands).map(([name, value]) => [`holdfast.dev/${name}`, value]),
@@ -57,7 +59,9 @@ export class Looks {
     return this;
   }
 
-  /** A pod that was made again is unready for one look. With `crashes` the status is not written. */
+  /**
+   * Runs one reconcile. A recreated pod is unready for one reconcile. If `crashes` is true, the status is not written.
+   */
   look(crashes = false): Plan {
     const result = plan(this.observed, this.now);
     for (const member of this.#starting) this.setPod(member, { ready: true });
@@ -74,7 +78,7 @@ export class Looks {
     return result;
   }
 
-  /** Looks often enough for all members of a shard; the operator crashes in the look of that number. */
+  /** Runs enough reconciles to restart all members of a shard. The operator crashes in reconcile number `crashAt`. */
   settle(crashAt = -1): Plan['status'] {
     for (let at = 0; at < 16; at++) this.look(at === crashAt);
     return this.look().status;
