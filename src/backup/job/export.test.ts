@@ -35,7 +35,7 @@ test('a different file with the same name is kept and reported', async () => {
   expect(await lastReport(task)).toMatchObject({
     type: 'failed',
     code: 'Exists',
-    message: expect.stringContaining('is there already, of version 12'),
+    message: expect.stringContaining('already exists with version 12'),
   });
   writeFileSync(join(folder, 'shop/id/monday.rdb'), 'REDIS0010 and something else');
   expect(await lastReport(task)).toMatchObject({ type: 'failed', code: 'Exists' });

@@ -16,6 +16,6 @@ test('expiry times cannot be shifted for an RDB file without a creation time', a
   expect(leftOut).toEqual([]);
   await expect(openContent(store, { ...wanted, expiry: 'shift' })).rejects.toMatchObject({
     code: 'TimeUnknown',
-    message: expect.stringMatching(/^dump\.rdb in .* does not say when it was made/),
+    message: expect.stringMatching(/^dump\.rdb in .* has no creation time/),
   });
 });

@@ -125,7 +125,7 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
       await expect(store.create(name, sizeBytes, broken())).rejects.toThrow('the source has ended');
       for (const came of [sizeBytes - 1, sizeBytes + 1]) {
         const why = store.create(name, sizeBytes, noise(1, came));
-        await expect(why).rejects.toThrow(`bytes came for an object of ${sizeBytes}`);
+        await expect(why).rejects.toThrow(`bytes for an object of ${sizeBytes} bytes`);
       }
       expect(await names('part/')).toEqual([]);
       await store.create(name, sizeBytes, noise(1, sizeBytes));
@@ -136,8 +136,10 @@ function behaveAsStore(place: () => Promise<StorePlace>, keyLine = ''): void {
 
   test('invalid names, including names outside the store, are rejected', async () => {
     for (const name of ['../a', '/etc/passwd', 'a//b', '.hidden', 'a/..', '']) {
-      await expect(store.create(name, 1, pieces('1'))).rejects.toThrow('is no name of an object');
-      await expect(textOf(store.read(name))).rejects.toThrow('is no name of an object');
+      await expect(store.create(name, 1, pieces('1'))).rejects.toThrow(
+        'is not a valid object name',
+      );
+      await expect(textOf(store.read(name))).rejects.toThrow('is not a valid object name');
     }
   });
 }

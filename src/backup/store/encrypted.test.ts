@@ -69,7 +69,7 @@ const DAMAGE: readonly (readonly [string, (parts: Buffer[], other: Buffer[]) => 
   ['cut at the end of a frame', (parts) => parts.slice(0, 3)],
   ['cut after the header', (parts) => parts.slice(0, 1)],
   ['without a frame in the middle', ([head, one, , three]) => [head, one, three]],
-  ['with two frames in each other’s place', ([head, one, two, end]) => [head, two, one, end]],
+  ['with two frames swapped', ([head, one, two, end]) => [head, two, one, end]],
   ['with a frame of another object', ([head, one, , end], other) => [head, one, other[2], end]],
   ['with the end of another object', ([head, one, two], other) => [head, one, two, other[3]]],
   ['with something appended', (parts) => [...parts, Buffer.from('x')]],
@@ -108,7 +108,7 @@ test('an object that was renamed is refused', async () => {
   const store = await open(OLD);
   await store.create('b', 1, pieces('1'));
   renameSync(join(root, 'store', 'b'), path);
-  await expect(textOf(store.read('a'))).rejects.toThrow('the object had another name');
+  await expect(textOf(store.read('a'))).rejects.toThrow('the object was renamed');
 });
 
 test('the first key encrypts, and every key in the file can decrypt', async () => {
@@ -125,7 +125,7 @@ test('an unencrypted object is refused if a key file is configured', async () =>
   await (await open()).create('a', 200, noise(1, 200));
   const why = textOf((await open(OLD)).read('a'));
   await expect(why).rejects.toMatchObject({ code: 'Denied' });
-  await expect(why).rejects.toThrow('Name no key file to read what was written without one');
+  await expect(why).rejects.toThrow('To read an unencrypted backup, omit the key file');
 });
 
 test('an invalid key file is reported by name and line, without its content', async () => {

@@ -55,7 +55,7 @@ test('an incomplete write leaves no file', async () => {
   }
   await expect(store.create('a', 2, broken())).rejects.toThrow('the source has ended');
   await expect(store.create('a', 2, pieces('1'))).rejects.toThrow(
-    '1 bytes came for an object of 2',
+    'received 1 bytes for an object of 2 bytes',
   );
   expect(readdirSync(store.place)).toEqual([]);
 });
@@ -70,6 +70,6 @@ test('the error for a read-only folder names the folder', async () => {
 
 test('invalid names, including names outside the store, are rejected', async () => {
   for (const name of ['../a', '/etc/passwd', 'a//b', '.hidden', 'a/..', '']) {
-    await expect(store.create(name, 1, pieces('1'))).rejects.toThrow('is no name of an object');
+    await expect(store.create(name, 1, pieces('1'))).rejects.toThrow('is not a valid object name');
   }
 });

@@ -27,11 +27,12 @@ interface Meaning {
 }
 
 const NO_KEYS =
-  'there are no keys for it. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the service account a role ' +
+  'no credentials were found. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the service account a role ' +
   '(AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, or AWS_CONTAINER_CREDENTIALS_FULL_URI). The metadata service of ' +
-  'EC2 is asked only with AWS_EC2_METADATA_DISABLED=false';
+  'EC2 is used only if AWS_EC2_METADATA_DISABLED=false';
 const RIGHTS =
-  'access denied. The credentials need s3:ListBucket and s3:ListBucketMultipartUploads on the bucket, and ';
+  'access denied. The credentials need s3:ListBucket and s3:ListBucketMultipartUploads on the bucket, and ' +
+  's3:GetObject, s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload on its objects';
 const SECRET = 'the secret key does not match the access key: check AWS_SECRET_ACCESS_KEY';
 const EXPIRED = 'the session token has expired or is invalid: check AWS_SESSION_TOKEN';
 const CLOCK = 'the clock of this machine is off by minutes: correct the system time';
