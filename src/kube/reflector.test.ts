@@ -61,7 +61,7 @@ async function started(): Promise<void> {
   await expect.poll(() => server.watches).toBe(1);
 }
 
-test('the cache holds what was there and what came, changed and went', async () => {
+test('the cache follows existing, added, modified and deleted objects', async () => {
   server.put(COLLECTION, configMap('a'));
   await started();
   server.put(COLLECTION, configMap('b', 'x'));
@@ -72,7 +72,7 @@ test('the cache holds what was there and what came, changed and went', async () 
   expect(reflector.cache.by('value', 'x')).toEqual([]);
 });
 
-test('a watch that the server ends goes on where it was, from the last bookmark', async () => {
+test('a watch that the server ends resumes from the last bookmark', async () => {
   await started();
   server.bookmark(COLLECTION);
   server.put(COLLECTION, configMap('a'));
@@ -89,14 +89,14 @@ test('a watch that the server ends goes on where it was, from the last bookmark'
   ).toBe(true);
 });
 
-test('a reset connection leads to another watch, without losing an event', async () => {
+test('a connection reset starts another watch without losing an event', async () => {
   await started();
   server.dropWatches('reset');
   server.put(COLLECTION, configMap('a'));
   await expect.poll(() => names()).toEqual(['a']);
 });
 
-test('after 410 the list finds the deletion that no watch told', async () => {
+test('after a 410, the relist finds a deletion that no watch reported', async () => {
   server.put(COLLECTION, configMap('a'));
   server.put(COLLECTION, configMap('b'));
   await started();
@@ -114,7 +114,7 @@ test('after 410 the list finds the deletion that no watch told', async () => {
   expect(restarts).toContain('Expired');
 });
 
-test('429 and 503 are tried again for as long as it takes', async () => {
+test('429 and 503 are retried until they succeed', async () => {
   let refusals = 0;
   server.fault = (_request, response) => {
     if (++refusals > 6) return null;
@@ -136,7 +136,7 @@ test('a listener that throws does not stop the watch', async () => {
   await expect.poll(() => names()).toEqual(['a', 'b']);
 });
 
-test('a malformed line leads to a new list', async () => {
+test('a malformed line causes a relist', async () => {
   await started();
   server.raw(COLLECTION, '{"type":');
   await expect.poll(() => restarts).toContain('Expired');
@@ -144,7 +144,7 @@ test('a malformed line leads to a new list', async () => {
   await expect.poll(() => names()).toEqual(['a']);
 });
 
-test('after stop nothing is told any more', async () => {
+test('no change is reported after stop', async () => {
   await started();
   await reflector.stop();
   server.put(COLLECTION, configMap('a'));
@@ -152,7 +152,7 @@ test('after stop nothing is told any more', async () => {
   expect(changes).toEqual([]);
 });
 
-test('managed fields of others are not kept', async () => {
+test('managed fields of other managers are not cached', async () => {
   const managedFields = [
     { manager: 'kubectl', operation: 'Apply', fieldsV1: {} },
     { manager: 'holdfast-operator', operation: 'Apply', fieldsV1: {} },

@@ -1,9 +1,9 @@
 /**
- * Keeps a Cache equal to what the API server holds: list, then watch from there. Invariants:
- * - callbacks only say "look at this object again"; nothing that they do can stop the loop
- * - whatever ends a watch (410, 429, a reset, silence) leads to another watch or list, never to the end
- * - an event of a loop that was stopped is ignored
- * - a deletion that no watch told is found by the next list and told then
+ * Keeps a Cache in sync with the API server by listing objects and then watching from that version. Invariants:
+ * - Listeners only signal that an object needs another reconcile. Nothing that they do can stop the loop.
+ * - Whatever ends a watch (410, 429, a reset, an idle timeout), another watch or list follows.
+ * - Events from a stopped loop are ignored.
+ * - A deletion that no watch reported is found and reported by the next list.
  */
 import { backoffFor, isExpired } from './reflector-errors.ts';
 import { Backoff, delay, jittered } from './backoff.ts';
@@ -17,7 +17,7 @@ import type { KindName } from './kinds.ts';
 import { keyOf } from './object.ts';
 import type { KubeObject } from './object.ts';
 
-/** `object` is new or different; or it is gone. `before` is what the cache held. */
+/** Called when `object` is added, changed or removed. `before` is the previously cached version. */
 export type ChangeListener = (
   change: 'set' | 'removed',
   object: KubeObject,
@@ -29,7 +29,7 @@ export interface ReflectorLog {
   warn(fields: object, message: string): void;
 }
 
-/** What the metrics want to know. */
+/** Receives events for the metrics. */
 export interface ReflectorObserver {
   watchRestarted(kind: string, code: string): void;
   relisted(kind: string): void;
@@ -42,14 +42,14 @@ export interface ReflectorOptions {
   /** '' watches every namespace. */
   readonly namespace: string;
   readonly labelSelector?: string;
-  /** One cache for several reflectors of a kind, each with a namespace of its own. */
+  /** A cache shared by several reflectors of one kind, each for a different namespace. */
   readonly cache?: Cache;
   readonly indexers?: Readonly<Record<string, Indexer>>;
   readonly log: ReflectorLog;
   readonly observer: ReflectorObserver;
-  /** How long one watch is asked to last, before jitter. */
+  /** The requested duration of one watch, before jitter. */
   readonly watchSeconds?: number;
-  /** A list replaces the watch this often, in case an event was lost. */
+  /** The interval of full relists, which recover from lost events. */
   readonly relistMs?: number;
   readonly firstBackoffMs?: number;
   readonly mostBackoffMs?: number;
@@ -85,7 +85,7 @@ export class Reflector {
     return this.#synced;
   }
 
-  /** performance.now() of the last answer from the API server; 0 before the first. */
+  /** The performance.now() of the last response from the API server; 0 before the first. */
   get lastContactMs(): number {
     return this.#lastContactMs;
   }
@@ -132,7 +132,7 @@ export class Reflector {
         }
         const startedMs = performance.now();
         resourceVersion = await this.#watch(resourceVersion, signal);
-        // A server that ends every watch at once must not be asked in a tight loop.
+        // Avoid a tight loop if the server ends every watch immediately.
         if (performance.now() - startedMs < 1000) await delay(backoff.nextMs(), signal);
         else backoff.reset();
       } catch (error) {
@@ -178,7 +178,7 @@ export class Reflector {
     return resourceVersion;
   }
 
-  /** Watches until the server ends it; returns the version to go on from. */
+  /** Watches until the server ends the watch. Returns the resourceVersion to resume from. */
   async #watch(from: string, signal: AbortSignal): Promise<string> {
     const { client, kind, namespace, labelSelector } = this.#options;
     const seconds = Math.round(jittered(this.#options.watchSeconds ?? 360, 1 / 3, this.#random));
@@ -220,7 +220,7 @@ export class Reflector {
     return resourceVersion;
   }
 
-  /** One watch event: the version it brings us to, or the error that ends this watch. */
+  /** Handles one watch event. Returns its resourceVersion, or the error that ends this watch. */
   #take(line: string): string | Error {
     let event: { type?: string; object?: KubeObject & { code?: number; message?: string } };
     try {
@@ -241,7 +241,7 @@ export class Reflector {
       case 'BOOKMARK':
         return resourceVersion;
       default:
-        // ERROR, or a type of a later Kubernetes: start from a list, which is always right.
+        // For ERROR or an unknown event type, start again from a list, which is always correct.
         return new ExpiredError(object?.message ?? `watch event ${String(type)}`);
     }
   }
@@ -271,12 +271,12 @@ export class Reflector {
   }
 }
 
-/** The version that a watch started from is too old, or its events make no sense: list again. */
+/** The watch's resourceVersion is too old or its events are malformed, so a relist is needed. */
 class ExpiredError extends Error {
   readonly code = 'Expired';
 }
 
-/** A watch broke; it can go on from `resourceVersion`. */
+/** A watch was interrupted and can resume from `resourceVersion`. */
 class WatchInterrupted extends Error {
   readonly code: string;
   override readonly cause: unknown;

@@ -1,6 +1,6 @@
 /**
- * The last Warning that Kubernetes wrote about an object. Why a StatefulSet makes no pod, or a claim gets no
- * volume, stands in Events and nowhere else. They are not watched: a reader asks for one object at a time.
+ * Looks up the latest Warning Event about an object. Only Events explain why a StatefulSet creates no pod or a claim
+ * gets no volume. They are not watched; the caller requests them for one object at a time.
  */
 import type { KubeClient } from './client.ts';
 import type { KindName } from './kinds.ts';
@@ -25,7 +25,7 @@ export class Warnings {
     this.#nowMs = nowMs;
   }
 
-  /** At most five seconds old; '' when there is none, or Events cannot be read. */
+  /** Returns the Warning's text, cached for at most five seconds; '' if there is none or Events cannot be read. */
   async about(kind: KindName, namespace: string, name: string): Promise<string> {
     const key = `${kind}/${namespace}/${name}`;
     const entry = this.#entries.get(key);
@@ -38,7 +38,7 @@ export class Warnings {
       const [last] = items.toSorted((one, other) => (lastSeen(one) > lastSeen(other) ? -1 : 1));
       note = stringAt(last, 'note');
     } catch {
-      // It only explains: nobody fails for want of it.
+      // The Warning is only an explanation, so a failure to read it is not an error.
     }
     this.#entries.delete(key);
     this.#entries.set(key, { note, readAtMs });
@@ -48,7 +48,7 @@ export class Warnings {
   }
 }
 
-/** RFC 3339, by whichever of the two APIs for Events it was written. */
+/** Returns the time when the Event was last seen (RFC 3339), whichever of the two Event APIs wrote it. */
 function lastSeen(event: KubeObject): string {
   return (
     stringAt(event, 'series', 'lastObservedTime') ||

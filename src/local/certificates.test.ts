@@ -29,7 +29,7 @@ function request(changes: Partial<CertificateRequest> = {}): CertificateRequest 
   };
 }
 
-test('a member proves its cluster to other members, and its names to clients', async () => {
+test("a member's peer certificate names its cluster, and its client certificate names its hosts", async () => {
   const { files } = request();
   await ensureCertificates(request());
   const { peerTls, clientTls } = files.member('shop-0001-001');
@@ -42,7 +42,7 @@ test('a member proves its cluster to other members, and its names to clients', a
   expect(readText(join(clientTls, 'ca.crt'))).toBe(readText(files.caForClients));
 });
 
-test('what is good is left alone; what is old is made anew by the same CA', async () => {
+test('valid certificates are kept, and old ones are renewed by the same CA', async () => {
   const { files } = request();
   const certificate = (): string => {
     return readText(join(files.member('shop-0001-001').peerTls, 'tls.crt')) ?? '';
@@ -68,7 +68,7 @@ test('keys can be read by their owner only', async () => {
   }
 });
 
-test('without TLS for clients members still have certificates for each other', async () => {
+test('members have peer certificates even without client TLS', async () => {
   const { files } = request();
   const { clientCa } = await ensureCertificates(request({ tlsEnabled: false }));
   expect(clientCa).toBeNull();

@@ -1,7 +1,7 @@
 /**
- * The certificates of a local cluster, made as the operator makes them: a CA for the client port, a CA
- * for peer and admin links, a leaf of each for every member, one for whoever steers. Repeated at
- * every start: only what is missing, old or wrong is made anew.
+ * Creates the certificates of a local cluster, as the operator does: a CA for the client port, a CA for peer and admin
+ * connections, a certificate from each for every member, and client certificates for the admin API. It runs at every
+ * start and replaces only certificates that are missing, old or wrong.
  */
 import { join } from 'node:path';
 import {
@@ -17,7 +17,7 @@ import { needsRenewal, renewalReason } from '#operator/pki/inspect.ts';
 import { type ClusterFiles, readText, writeFile } from './files.ts';
 import { LOOPBACK } from './ports.ts';
 
-/** A certificate for the client port that somebody else made (spec.tls.secretName). PEM. */
+/** A user-supplied certificate for the client port (spec.tls.secretName), in PEM. */
 export interface GivenCertificate extends KeyPair {
   readonly ca: string;
 }
@@ -34,10 +34,10 @@ export interface CertificateRequest {
 }
 
 export interface ClusterCertificates {
-  /** What clients must trust; null without TLS. */
+  /** The CA that clients must trust; null without TLS. */
   readonly clientCa: string | null;
   readonly peerCa: string;
-  /** The identity that the admin API obeys. */
+  /** The client certificate that the admin API accepts as the operator. */
   readonly operator: KeyPair;
 }
 
@@ -76,7 +76,7 @@ export async function ensureCertificates(
   return { clientCa, peerCa: peerCa.certificate, operator };
 }
 
-/** The client port's certificates; returns what clients must trust. */
+/** Writes the certificates for the client port. Returns the CA that clients must trust. */
 async function ensureClientSide(request: CertificateRequest): Promise<string> {
   const { files, cluster, given, nowMs } = request;
   if (given !== null) {
@@ -141,7 +141,7 @@ async function ensureLeaf(
   return made;
 }
 
-/** A member reads its files again when they change: leaving them alone is part of the contract. */
+/** A member reloads its files when they change, so unchanged files must not be rewritten. */
 function writeIfChanged(path: string, content: string, mode = 0o644): void {
   if (readText(path) !== content) writeFile(path, content, mode);
 }

@@ -15,7 +15,7 @@ import { type ClusterEvent, LocalCluster } from './cluster.ts';
 import { defineClusters } from './definition.ts';
 import { parseManifests } from './manifest/manifest.ts';
 
-/** Real processes on a machine that may be busy with other tests. */
+/** These tests run real processes on a machine that may be busy with other tests. */
 const SLOW = { timeout: 180_000 };
 let directory: string;
 let cleanUp: (() => Promise<unknown>)[] = [];
@@ -41,14 +41,14 @@ function cluster(...manifests: string[]): LocalCluster {
   return made;
 }
 
-/** Takes away all that a member of `shop` has on disk, also while it runs. */
+/** Deletes the data directory of a member of `shop`, even while the member runs. */
 function loseDisk(name: string): void {
   const data = join(directory, 'shop', name, 'data');
-  // a file that the member itself has just taken away ends an attempt, in silence
+  // rmSync stops silently if the member has just deleted a file itself.
   while (existsSync(data)) rmSync(data, { recursive: true, force: true });
 }
 
-/** As {@link cluster}, with a log that is soon dropped in favour of snapshots. */
+/** Like {@link cluster}, but with a short log that snapshots soon replace. */
 function clusterOfShortLogs(spec: string): LocalCluster {
   const [definition] = defineClusters(parseManifests('test', spec));
   const nodeOptions = { segmentBytes: 64 << 10, snapshotLogBytes: 64 << 10, snapshotLogPercent: 0 };
@@ -70,7 +70,7 @@ function connect(target: LocalCluster): Cluster {
   return client;
 }
 
-test('a stopped cluster comes back on the same ports, with everything in it', SLOW, async () => {
+test('a stopped cluster restarts on the same ports with all its data', SLOW, async () => {
   const first = cluster(manifest('MemoryCluster', 'shop', { tlsEnabled: false }));
   await first.start();
   await connect(first).set('greeting', 'hello');
@@ -83,7 +83,7 @@ test('a stopped cluster comes back on the same ports, with everything in it', SL
   expect(await connect(second).get('greeting')).toBe('hello');
 });
 
-test('a member that is killed is started again and catches up', SLOW, async () => {
+test('a killed member is restarted and catches up', SLOW, async () => {
   const shop = cluster(manifest('MemoryCluster', 'shop', { tlsEnabled: false }));
   await shop.start();
   const client = connect(shop);
@@ -96,62 +96,66 @@ test('a member that is killed is started again and catches up', SLOW, async () =
   expect(await client.get('greeting')).toBe('hello');
 });
 
-test('a member that lost its disk comes back as a new one, and nothing is lost', SLOW, async () => {
-  const spec = { tlsEnabled: false, numReplicasPerShard: 2 };
-  const shop = clusterOfShortLogs(manifest('MemoryCluster', 'shop', spec));
-  await shop.start();
-  const client = connect(shop);
-  // the log reaches back to the beginning no more: a new disk gets a snapshot
-  for (let i = 0; i < 200; i++) await client.set(`large:${i % 10}`, `${i}`.repeat(2000));
-  const writing = new AbortController();
-  const acknowledged: number[] = [];
-  const write = async (): Promise<void> => {
-    for (let i = 0; !writing.signal.aborted; i++) {
-      const done = await client.set(`key:${i}`, i).catch(() => null);
-      if (done === 'OK') acknowledged.push(i);
-      // a client that is closed refuses at once: without a pause nothing else would ever run
-      else await new Promise((resolve) => setTimeout(resolve, 5));
-    }
-  };
-  const writer = write();
-  const until = async (holds: () => Promise<boolean>): Promise<void> => {
-    while (!(await holds().catch(() => false))) await new Promise((r) => setTimeout(r, 50));
-  };
-  const dataOf = (name: string): string => join(directory, 'shop', name, 'data');
-  const votes = async (name: string, oldId: string): Promise<boolean> => {
-    const leader = (await shop.primaryOf('0001')) ?? '';
-    const { memberId, ready } = await shop.statusOf(name);
-    const { voters } = await shop.statusOf(leader);
-    const taken = voters.includes(memberId) && !voters.includes(oldId);
-    return ready && taken && voters.length === 3;
-  };
-  const lose = async (name: string, down: boolean): Promise<void> => {
-    const { memberId } = await shop.statusOf(name);
-    if (down) shop.kill(name, 'SIGKILL');
-    loseDisk(name);
-    await until(() => votes(name, memberId));
-  };
-  const primary = async (): Promise<string> => (await shop.primaryOf('0001')) ?? '';
-  // the same one twice: its second memberId is in no record
-  const first = await primary();
-  const replica = first === 'shop-0001-001' ? 'shop-0001-002' : 'shop-0001-001';
-  await lose(replica, false);
-  await lose(replica, true);
-  await lose(await primary(), false);
-  await shop.ready();
-  writing.abort();
-  await writer;
-  expect(acknowledged.length).toBeGreaterThan(100);
-  for (const i of acknowledged) expect(await client.get(`key:${i}`)).toBe(String(i));
-  expect(await client.get('large:9')).toBe('199'.repeat(2000));
-  const snapshots = readdirSync(join(dataOf(replica), 'snapshots'));
-  expect(snapshots.filter((name) => name.startsWith('snapshot-')).length).toBeGreaterThan(0);
-  const digests = await Promise.all(shop.members().map(({ name }) => shop.digestOf(name)));
-  expect(new Set(digests.map(({ digest }) => digest)).size).toBe(1);
-});
+test(
+  'a member that lost its disk rejoins with a new memberId, and no write is lost',
+  SLOW,
+  async () => {
+    const spec = { tlsEnabled: false, numReplicasPerShard: 2 };
+    const shop = clusterOfShortLogs(manifest('MemoryCluster', 'shop', spec));
+    await shop.start();
+    const client = connect(shop);
+    // The start of the log is deleted, so a member with a new disk must fetch a snapshot.
+    for (let i = 0; i < 200; i++) await client.set(`large:${i % 10}`, `${i}`.repeat(2000));
+    const writing = new AbortController();
+    const acknowledged: number[] = [];
+    const write = async (): Promise<void> => {
+      for (let i = 0; !writing.signal.aborted; i++) {
+        const done = await client.set(`key:${i}`, i).catch(() => null);
+        if (done === 'OK') acknowledged.push(i);
+        // A closed client fails immediately. Without a pause, this loop would starve the event loop.
+        else await new Promise((resolve) => setTimeout(resolve, 5));
+      }
+    };
+    const writer = write();
+    const until = async (holds: () => Promise<boolean>): Promise<void> => {
+      while (!(await holds().catch(() => false))) await new Promise((r) => setTimeout(r, 50));
+    };
+    const dataOf = (name: string): string => join(directory, 'shop', name, 'data');
+    const votes = async (name: string, oldId: string): Promise<boolean> => {
+      const leader = (await shop.primaryOf('0001')) ?? '';
+      const { memberId, ready } = await shop.statusOf(name);
+      const { voters } = await shop.statusOf(leader);
+      const taken = voters.includes(memberId) && !voters.includes(oldId);
+      return ready && taken && voters.length === 3;
+    };
+    const lose = async (name: string, down: boolean): Promise<void> => {
+      const { memberId } = await shop.statusOf(name);
+      if (down) shop.kill(name, 'SIGKILL');
+      loseDisk(name);
+      await until(() => votes(name, memberId));
+    };
+    const primary = async (): Promise<string> => (await shop.primaryOf('0001')) ?? '';
+    // The same replica loses its disk twice. Its second memberId is in no bootstrap record.
+    const first = await primary();
+    const replica = first === 'shop-0001-001' ? 'shop-0001-002' : 'shop-0001-001';
+    await lose(replica, false);
+    await lose(replica, true);
+    await lose(await primary(), false);
+    await shop.ready();
+    writing.abort();
+    await writer;
+    expect(acknowledged.length).toBeGreaterThan(100);
+    for (const i of acknowledged) expect(await client.get(`key:${i}`)).toBe(String(i));
+    expect(await client.get('large:9')).toBe('199'.repeat(2000));
+    const snapshots = readdirSync(join(dataOf(replica), 'snapshots'));
+    expect(snapshots.filter((name) => name.startsWith('snapshot-')).length).toBeGreaterThan(0);
+    const digests = await Promise.all(shop.members().map(({ name }) => shop.digestOf(name)));
+    expect(new Set(digests.map(({ digest }) => digest)).size).toBe(1);
+  },
+);
 
 test(
-  'with a key nothing that was written can be read on any disk, also on a new one',
+  'with an encryption key, no disk contains plaintext, including a replaced disk',
   SLOW,
   async () => {
     const secret = {
@@ -184,36 +188,40 @@ test(
   },
 );
 
-test('a disk that its shard has gone on without is set aside and starts anew', SLOW, async () => {
-  const spec = manifest('MemoryCluster', 'shop', { tlsEnabled: false });
-  const home = join(directory, 'shop', 'shop-0001-l01');
-  const first = cluster(spec);
-  await first.start();
-  const old = (await first.statusOf('shop-0001-l01')).memberId;
-  await first.stop();
-  cpSync(join(home, 'data'), join(directory, 'kept'), { recursive: true });
+test(
+  'the data of a member that its shard has removed is archived, and the member rejoins empty',
+  SLOW,
+  async () => {
+    const spec = manifest('MemoryCluster', 'shop', { tlsEnabled: false });
+    const home = join(directory, 'shop', 'shop-0001-l01');
+    const first = cluster(spec);
+    await first.start();
+    const old = (await first.statusOf('shop-0001-l01')).memberId;
+    await first.stop();
+    cpSync(join(home, 'data'), join(directory, 'kept'), { recursive: true });
 
-  const second = cluster(spec);
-  await second.start();
-  rmSync(join(home, 'data'), { recursive: true });
-  second.kill('shop-0001-l01', 'SIGKILL');
-  await second.ready();
-  expect((await second.statusOf('shop-0001-l01')).memberId).not.toBe(old);
-  await second.stop();
-  rmSync(join(home, 'data'), { recursive: true });
-  renameSync(join(directory, 'kept'), join(home, 'data'));
+    const second = cluster(spec);
+    await second.start();
+    rmSync(join(home, 'data'), { recursive: true });
+    second.kill('shop-0001-l01', 'SIGKILL');
+    await second.ready();
+    expect((await second.statusOf('shop-0001-l01')).memberId).not.toBe(old);
+    await second.stop();
+    rmSync(join(home, 'data'), { recursive: true });
+    renameSync(join(directory, 'kept'), join(home, 'data'));
 
-  const third = cluster(spec);
-  await third.start();
-  const { memberId, voters } = await third.statusOf('shop-0001-l01');
-  expect(memberId).not.toBe(old);
-  expect(voters).toContain(memberId);
-  expect(voters).toHaveLength(3);
-  expect(readdirSync(join(home, 'data'))).toContain(`removed-${old}`);
-});
+    const third = cluster(spec);
+    await third.start();
+    const { memberId, voters } = await third.statusOf('shop-0001-l01');
+    expect(memberId).not.toBe(old);
+    expect(voters).toContain(memberId);
+    expect(voters).toHaveLength(3);
+    expect(readdirSync(join(home, 'data'))).toContain(`removed-${old}`);
+  },
+);
 
 test(
-  'the only data member of a shard may lose its disk: the log members have it all',
+  'the only data member of a shard recovers all data from the log members after it loses its disk',
   SLOW,
   async () => {
     const spec = { tlsEnabled: false, numReplicasPerShard: 0 };
@@ -231,7 +239,7 @@ test(
 );
 
 test(
-  'of three shards each serves its slots, also for clients that know only one member',
+  'three shards serve their slots to a client that initially knows only one member',
   SLOW,
   async () => {
     const spec = { numShards: 3, numReplicasPerShard: 0, tlsEnabled: false };
@@ -248,66 +256,70 @@ test(
   },
 );
 
-test('with TLS and an ACL only its users get in, by either of two passwords', SLOW, async () => {
-  const passwords = ['first-password-of-16', 'second-password-of-16'];
-  const secret = (name: string, password: string): string =>
-    JSON.stringify({
-      apiVersion: 'v1',
-      kind: 'Secret',
-      metadata: { name },
-      stringData: { password },
-    });
-  const shop = cluster(
-    manifest('MemoryCluster', 'shop', { aclName: 'staff' }),
-    manifest('ACL', 'staff', { userNames: ['alice'] }),
-    manifest('User', 'alice', {
-      accessString: 'on ~app:* +@all',
-      authenticationMode: {
-        type: 'password',
-        passwords: [
-          { name: 'one', key: 'password' },
-          { name: 'two', key: 'password' },
-        ],
-      },
-    }),
-    secret('one', passwords[0]),
-    secret('two', passwords[1]),
-  );
-  await shop.start();
-  const primary = await shop.primaryOf('0001');
-  const port = shop.members().find(({ name }) => name === primary)?.ports.client ?? 0;
-  const open = (credentials: object): Redis => {
-    const client = new Redis({
-      host: '127.0.0.1',
-      port,
-      ...(shop.ca === null ? {} : { tls: { ca: shop.ca } }),
-      enableReadyCheck: false,
-      maxRetriesPerRequest: 0,
-      retryStrategy: () => null,
-      ...credentials,
-    });
-    client.on('error', () => {});
-    cleanUp.push(async () => client.disconnect());
-    return client;
-  };
-  expect(shop.ca).not.toBeNull();
-  for (const password of passwords) {
-    const alice = open({ username: 'alice', password });
-    expect(await alice.set('app:1', 'x')).toBe('OK');
-    await expect(alice.set('other', 'x')).rejects.toThrow('NOPERM');
-  }
-  await expect(open({}).get('app:1')).rejects.toThrow('NOAUTH');
-  for (const [username, password] of [
-    ['alice', 'not-her-password-at-all'],
-    ['bob', passwords[0]],
-    ['default', passwords[0]],
-  ]) {
-    await expect(open({ username, password }).get('app:1')).rejects.toThrow('WRONGPASS');
-  }
-});
+test(
+  'with TLS and an ACL, only its users can log in, with either of two passwords',
+  SLOW,
+  async () => {
+    const passwords = ['first-password-of-16', 'second-password-of-16'];
+    const secret = (name: string, password: string): string =>
+      JSON.stringify({
+        apiVersion: 'v1',
+        kind: 'Secret',
+        metadata: { name },
+        stringData: { password },
+      });
+    const shop = cluster(
+      manifest('MemoryCluster', 'shop', { aclName: 'staff' }),
+      manifest('ACL', 'staff', { userNames: ['alice'] }),
+      manifest('User', 'alice', {
+        accessString: 'on ~app:* +@all',
+        authenticationMode: {
+          type: 'password',
+          passwords: [
+            { name: 'one', key: 'password' },
+            { name: 'two', key: 'password' },
+          ],
+        },
+      }),
+      secret('one', passwords[0]),
+      secret('two', passwords[1]),
+    );
+    await shop.start();
+    const primary = await shop.primaryOf('0001');
+    const port = shop.members().find(({ name }) => name === primary)?.ports.client ?? 0;
+    const open = (credentials: object): Redis => {
+      const client = new Redis({
+        host: '127.0.0.1',
+        port,
+        ...(shop.ca === null ? {} : { tls: { ca: shop.ca } }),
+        enableReadyCheck: false,
+        maxRetriesPerRequest: 0,
+        retryStrategy: () => null,
+        ...credentials,
+      });
+      client.on('error', () => {});
+      cleanUp.push(async () => client.disconnect());
+      return client;
+    };
+    expect(shop.ca).not.toBeNull();
+    for (const password of passwords) {
+      const alice = open({ username: 'alice', password });
+      expect(await alice.set('app:1', 'x')).toBe('OK');
+      await expect(alice.set('other', 'x')).rejects.toThrow('NOPERM');
+    }
+    await expect(open({}).get('app:1')).rejects.toThrow('NOAUTH');
+    for (const [username, password] of [
+      ['alice', 'not-her-password-at-all'],
+      ['bob', passwords[0]],
+      ['default', passwords[0]],
+    ]) {
+      await expect(open({ username, password }).get('app:1')).rejects.toThrow('WRONGPASS');
+    }
+  },
+);
 
 test(
-  'a shard whose record is lost is never formed anew, but goes on when its id is named',
+  'a shard whose bootstrap record is lost is never formed again, but can be adopted by cluster ID',
   SLOW,
   async () => {
     const shape = { tlsEnabled: false, numReplicasPerShard: 0 };
@@ -334,7 +346,7 @@ test(
 );
 
 test(
-  'a shard that lost every disk is told of, and begins empty when its record is deleted',
+  'a shard that lost every disk is reported, and starts empty after its bootstrap record is deleted',
   SLOW,
   async () => {
     const spec = manifest('MemoryCluster', 'shop', {
@@ -350,7 +362,7 @@ test(
     const first = new LocalCluster({ definition, directory, basePort: 0, onEvent });
     cleanUp.push(() => first.stop());
     await first.start();
-    // slots 5061 and 12182
+    // These keys are in slots 5061 and 12182.
     for (const key of ['bar', 'foo']) await connect(first).set(key, 'there');
     const ofSecond = first.members().filter(({ shard }) => shard === '0002');
     for (const { name } of ofSecond) {

@@ -1,7 +1,7 @@
 /**
- * A cluster of processes on this machine: kubelet (starts members, starts them again when they die) and, with
- * `reconciler.ts`, operator (certificates, bootstrap record, peers, users, members with a new disk) in one. Used by
- * `holdfast local`, the quick start, the crash tests and the benchmarks.
+ * Runs a cluster as processes on this machine. It acts as the kubelet (starting and restarting members) and, with
+ * `reconciler.ts`, as the operator (certificates, bootstrap records, peers, users, disk replacement). `holdfast local`,
+ * the quickstart, the crash tests and the benchmarks use it.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ import type { ProcessEvent } from './supervisor.ts';
 
 export type { LocalMember } from './processes.ts';
 
-/** Until the next look at members while something is missing, while shards and members change, and when all is well. */
+/** Reconcile intervals: while the cluster is not ready, while shards or members change, and in the steady state. */
 const LOOK_AGAIN_MS = 50;
 const CHANGING_MS = 200;
 const WATCH_MS = 500;
@@ -44,26 +44,33 @@ const RENEWAL_CHECK_MS = 12 * 3_600_000;
 
 export interface LocalClusterOptions {
   readonly definition: ClusterDefinition;
-  /** DIR: the cluster's files are in a folder of its name inside. Made when missing, never deleted. */
+  /**
+   * The parent folder (DIR) of the cluster's own folder, which is named after the cluster. Created if missing, never
+   * deleted.
+   */
   readonly directory: string;
-  /** Client port of the first data member; 0: any free; absent: as before, else spec.port. */
+  /**
+   * Client port of the first data member; 0 for any free port. If absent, the previous port is used, or else spec.port.
+   */
   readonly basePort?: number;
-  /** Members of clusters that run beside this one: it keeps clear of their ports. */
+  /** The ports of other clusters that run alongside this one, which this cluster avoids. */
   readonly beside?: readonly MemberPorts[];
-  /** How long members may take until they are ready; default 60000. */
+  /** How long members may take to become ready; default 60000. */
   readonly readyWithinMs?: number;
-  /** Options of the node beyond what the manifest says. */
+  /** Node options in addition to those from the manifest. */
   readonly nodeOptions?: Partial<Options>;
-  /** The host by which member `from` finds another, `to`: for tests with a network of their own in between. */
+  /**
+   * Returns the host at which member `from` reaches member `to`. For tests that put their own network between members.
+   */
   readonly hostFor?: (from: string, to: string) => string;
   /**
-   * A new cluster begins with the content of a backup: {@link LocalCluster.start} waits until somebody has brought it
-   * to every member. Means nothing to a cluster that is there.
+   * Forms a new cluster from a backup: {@link LocalCluster.start} waits until the caller has uploaded an initial
+   * snapshot to every member. Ignored for an existing cluster.
    */
   readonly beginsWithSeed?: boolean;
   /**
-   * Brings the content of a backup to the members of a cluster that is not formed yet. Absent: it begins empty. Not
-   * called for one that is there.
+   * Uploads a backup to the members of an unformed cluster. If absent, the cluster starts empty. Not called for an
+   * existing cluster.
    */
   readonly bringContent?: (cluster: ClusterAccess) => Promise<unknown>;
   readonly onEvent?: (event: ClusterEvent) => void;
@@ -72,15 +79,15 @@ export interface LocalClusterOptions {
 export type ClusterEvent =
   | ProcessEvent
   | ReconcilerEvent
-  /** What the manifest asks for and the cluster that is there does not follow, in words. */
+  /** The manifest requests something that the existing cluster cannot apply. */
   | { readonly type: 'refused'; readonly message: string }
-  /** Nobody but a person can go on; said once. */
+  /** The cluster cannot continue without an administrator. Reported once. */
   | { readonly type: 'blocked'; readonly message: string }
-  /** A running member's data directory is gone: its process is ended, and starts with an empty one. */
+  /** A running member's data directory was deleted. Its process is killed and restarts with an empty directory. */
   | { readonly type: 'disk-gone'; readonly name: string }
-  /** A member that is not wanted any more is gone; `data` is where its data lies, '' for nowhere. */
+  /** A member was removed. `data` is the folder that keeps its data, or '' if there is none. */
   | { readonly type: 'gone'; readonly name: string; readonly data: string }
-  /** Shards and members are as asked for again. */
+  /** Shards and members match the manifest again. */
   | { readonly type: 'settled' }
   | { readonly type: 'waiting'; readonly why: string };
 
@@ -89,7 +96,7 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** The cluster cannot be started, or not in time. */
+/** The cluster cannot start, or did not become ready in time. */
 export class LocalClusterError extends Error {
   override readonly name = 'LocalClusterError';
   readonly code: 'NOT_READY' | 'FOREIGN_DISK' | 'DATA_LOST';
@@ -104,21 +111,21 @@ export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
-  /** What it goes by: in the mode that its members are in, and without what waits for a new start. */
+  /** The applied definition. It has the members' actual cluster mode and excludes changes that need a restart. */
   #definition: ClusterDefinition;
   #processes: Processes | null = null;
   #reconciler: Reconciler | null = null;
   #ca: string | null = null;
   #renewal: NodeJS.Timeout | null = null;
   #watch: NodeJS.Timeout | null = null;
-  /** The last look at the members; one is over before the next begins. */
+  /** The latest reconcile. Each reconcile finishes before the next one starts. */
   #looking: Promise<unknown> = Promise.resolve();
   #stopping = false;
-  /** Why nobody but a person can go on, as last said. */
+  /** The last reported reason why the cluster needs an administrator. */
   #blocked = '';
-  /** Why shards and members stay as they are, as last said. */
+  /** The last reported reason why a change of shards or members was refused. */
   #refused = '';
-  /** Shards or members were not as asked for, and it was not said yet that they are. */
+  /** True if shards or members differed from the manifest and `settled` has not been reported since. */
   #isChanging = false;
 
   constructor(options: LocalClusterOptions) {
@@ -136,12 +143,12 @@ export class LocalCluster {
     return this.#state?.now.clusterId ?? '';
   }
 
-  /** For who makes a backup; null before it is formed. */
+  /** The details that a backup job needs; null before the cluster is formed. */
   get backupSource(): BackupSource | null {
     return sourceOf(this.#files, this.#definition);
   }
 
-  /** Makes a backup, unless there is one of this name; how it ended. */
+  /** Takes a backup unless one with this name exists, and returns the result. */
   async makeSnapshot(snapshot: SnapshotDefinition): Promise<SnapshotEnd> {
     const source = this.backupSource;
     if (source === null) throw new Error(`cluster ${this.name} is not formed`);
@@ -155,7 +162,7 @@ export class LocalCluster {
       .map(({ ports }) => ({ host: LOOPBACK, port: ports.client }));
   }
 
-  /** False: clients see a plain Redis. */
+  /** False in standalone mode. */
   get clusterMode(): boolean {
     return this.#definition.spec.clusterMode;
   }
@@ -180,15 +187,15 @@ export class LocalCluster {
   }
 
   /**
-   * Starts all members and resolves when every slot is served, by members that know their users. Shards and members
-   * that the manifest asks for by now come and go meanwhile: see {@link settled}.
+   * Starts all members. Resolves when every slot is served by members that have their users. Shards and members may
+   * still be added or removed to match the manifest: see {@link settled}.
    */
   async start(): Promise<void> {
     const { nodeOptions = {}, onEvent, basePort = null, beside = [] } = this.#options;
     const definition = this.#decideMode();
     const { spec, encryptionKey } = definition;
     const roster = rosterFor(definition, this.#files, NOBODY_ASKED);
-    // Those of shards that are gone, or never came to be, are cleared up at the first look.
+    // The first reconcile cleans up the members of shards that were removed or never formed.
     const names = new Set(roster.shards.map(({ name }) => name));
     const members = roster.members.filter(({ shard }) => names.has(shard));
     const wish = { basePort, beside, defaultPort: spec.port };
@@ -218,7 +225,7 @@ export class LocalCluster {
     });
     this.#renewal = setInterval(() => {
       this.#ensureCertificates().catch((error: unknown) =>
-        onEvent?.({ type: 'waiting', why: `certificates are not renewed: ${String(error)}` }),
+        onEvent?.({ type: 'waiting', why: `cannot renew certificates: ${String(error)}` }),
       );
     }, RENEWAL_CHECK_MS);
     this.#renewal.unref();
@@ -228,8 +235,8 @@ export class LocalCluster {
   }
 
   /**
-   * Goes by a changed manifest from the next look on, as far as a running cluster can; resolves to what that is, in
-   * words. After {@link start}, also while an earlier change is under way.
+   * Applies a changed manifest from the next reconcile, as far as a running cluster can. Resolves to lines that
+   * describe the result. Call it after {@link start}; an earlier change may still be in progress.
    */
   follow(wanted: ClusterDefinition): Promise<readonly string[]> {
     return this.#inTurn(() => {
@@ -241,7 +248,7 @@ export class LocalCluster {
     });
   }
 
-  /** Starts those that do not run. */
+  /** Starts the members that are not running. */
   async #run(members: readonly Member[]): Promise<void> {
     const [state, processes] = [this.#state, this.#processes];
     if (state === null || processes === null) return;
@@ -255,7 +262,7 @@ export class LocalCluster {
     }
   }
 
-  /** False when there is nothing to bring, or the cluster is there. */
+  /** Uploads the backup to a new cluster. Returns false if there is no backup or the cluster already exists. */
   async #bringContent({ clusterId }: ClusterState): Promise<boolean> {
     const { bringContent } = this.#options;
     if (bringContent === undefined || readRecords(this.#files).length > 0) return false;
@@ -282,7 +289,7 @@ export class LocalCluster {
     return true;
   }
 
-  /** Waits until the member answers. */
+  /** Waits until the member responds and returns its memberId. */
   async #idOf(name: string): Promise<string> {
     const { readyWithinMs = READY_WITHIN_MS } = this.#options;
     const deadlineMs = performance.now() + readyWithinMs;
@@ -296,7 +303,7 @@ export class LocalCluster {
     }
   }
 
-  /** The cluster may have been a plain one before, with more databases than cluster mode has. */
+  /** Warns about keys in databases 1 to 15, which remain if the cluster previously ran in standalone mode. */
   async #lookForHiddenKeys(): Promise<void> {
     const primary = await this.primaryOf(FIRST_SHARD);
     const { furtherKeys = 0 } = primary === null ? {} : await this.statusOf(primary);
@@ -307,7 +314,7 @@ export class LocalCluster {
     this.#options.onEvent?.({ type: 'refused', message });
   }
 
-  /** While there are several shards their members are in cluster mode, whatever the manifest says. */
+  /** A cluster with several shards runs in cluster mode, regardless of the manifest. */
   #decideMode(): ClusterDefinition {
     const { definition, onEvent } = this.#options;
     const { spec } = definition;
@@ -328,22 +335,22 @@ export class LocalCluster {
     this.#processes?.close();
   }
 
-  /** Sends a signal to a member's process; it is restarted when that ends it. False: it is not running. */
+  /** Sends a signal to a member's process, which is restarted if it exits. Returns false if it is not running. */
   kill(name: string, signal: NodeJS.Signals): boolean {
     return this.#member(name).process.kill(signal);
   }
 
-  /** How often a member has been started again. */
+  /** Returns the number of times a member has been restarted. */
   restartsOf(name: string): number {
     return this.#member(name).process.restarts;
   }
 
-  /** Rejects with a NodeClientError when the member does not answer. */
+  /** Rejects with a NodeClientError if the member does not respond. */
   async statusOf(name: string): Promise<MemberStatus> {
     return await this.#member(name).client.status();
   }
 
-  /** Asks a member what this class has no words for. */
+  /** Returns the member's admin API client, for requests that this class does not wrap. */
   clientOf(name: string): NodeClient {
     return this.#member(name).client;
   }
@@ -352,12 +359,12 @@ export class LocalCluster {
     return await this.#member(name).client.digest();
   }
 
-  /** The name of the member that serves a shard's writes now; null when none does. */
+  /** Returns the name of the shard's current primary, or null if it has none. */
   async primaryOf(shard: string): Promise<string | null> {
     return (await this.#findPrimary(shard))?.name ?? null;
   }
 
-  /** Asks the primary of a shard to hand over to whom it chooses; resolves when another leads. */
+  /** Starts a switchover to a member that the primary chooses. Resolves when another member is the leader. */
   async handOver(shard: string): Promise<HandOverResult> {
     const primary = await this.#findPrimary(shard);
     if (primary === undefined) throw new Error(`shard ${shard} has no primary now`);
@@ -370,8 +377,8 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves when every member is ready again and votes; rejects when that takes too long. It does not wait for shards
-   * and members that are being added or taken away while all slots are served.
+   * Resolves when every member is ready and votes; rejects on timeout. It does not wait for shards and members that are
+   * being added or removed while all slots are served.
    */
   async ready(): Promise<void> {
     const { readyWithinMs = READY_WITHIN_MS, onEvent } = this.#options;
@@ -388,7 +395,7 @@ export class LocalCluster {
     }
   }
 
-  /** Resolves when shards and members are as asked for, or stay as they are for a reason that was told. */
+  /** Resolves when shards and members match the manifest, or when the change was refused and reported. */
   async settled(): Promise<void> {
     for (;;) {
       const { missing, changing } = await this.#look();
@@ -397,7 +404,7 @@ export class LocalCluster {
     }
   }
 
-  /** Looks after the members for as long as the cluster runs. */
+  /** Schedules the next periodic reconcile. */
   #watchLater(delayMs = WATCH_MS): void {
     if (this.#stopping) return;
     this.#watch = setTimeout(() => void this.#watchNow(), delayMs);
@@ -424,7 +431,7 @@ export class LocalCluster {
     this.#watchLater(missing.length > 0 ? LOOK_AGAIN_MS : calmMs);
   }
 
-  /** One step for every shard; what is missing. */
+  /** Runs one reconcile step for every shard and returns the remaining work. */
   #look(): Promise<Progress> {
     return this.#inTurn(() => this.#lookNow());
   }

@@ -1,7 +1,7 @@
 /**
- * One cluster, with everything that its manifest refers to looked up: users with the digests of their
- * passwords, the certificate of `spec.tls.secretName`. What the operator reports as a condition
- * (a missing Secret, an unknown ACL) is here an error before anything starts.
+ * Resolves a cluster's manifest into a definition that includes everything it refers to: users with their password
+ * digests, and the certificate of `spec.tls.secretName`. Problems that the operator reports as conditions (a missing
+ * Secret, an unknown ACL) are errors here, before anything starts.
  */
 import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
 import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
@@ -27,21 +27,21 @@ export interface ClusterDefinition {
   readonly namespace: string;
   readonly spec: MemoryClusterSpec;
   readonly acl: AclFacts;
-  /** Who can log in, and who cannot. */
+  /** All users, enabled or not. */
   readonly users: readonly UserSetting[];
-  /** The certificate of spec.tls.secretName; null: one is made. */
+  /** The certificate of spec.tls.secretName; null to generate one. */
   readonly clientCertificate: GivenCertificate | null;
   /** The key file of spec.storage.encryption; null: disks are not encrypted. */
   readonly encryptionKey: string | null;
-  /** Backups that are made when it is ready. */
+  /** Backups to take when the cluster is ready. */
   readonly snapshots: readonly SnapshotDefinition[];
-  /** Fields that are set and do nothing yet. */
+  /** Fields that are set but have no effect. */
   readonly inactive: readonly string[];
-  /** What is valid and hardly meant, in words. */
+  /** Warnings about values that are valid but probably unintended. */
   readonly oddities: readonly string[];
 }
 
-/** All clusters of the manifests, in their order. Throws {@link ManifestError}. */
+/** Returns all clusters of the manifests, in order. Throws {@link ManifestError}. */
 export function defineClusters(manifests: Manifests): ClusterDefinition[] {
   const problems: string[] = [];
   if (manifests.clusters.size === 0) problems.push('the manifests define no MemoryCluster');
@@ -69,7 +69,10 @@ function define(
   }
   if (spec.suspend) problem('spec.suspend', 'a suspended cluster has no members to start');
   if (spec.restoreFrom !== undefined) {
-    problem('spec.restoreFrom', 'a cluster cannot begin with a backup in local mode yet');
+    problem(
+      'spec.restoreFrom',
+      'local mode does not support this field; use holdfast local --restore',
+    );
   }
   let clientCertificate: GivenCertificate | null = null;
   if (spec.tlsEnabled && spec.tls.secretName !== '') {
@@ -96,7 +99,7 @@ function define(
   };
 }
 
-/** Fields about backups and deletion that are set, and do nothing here. */
+/** Returns the backup and deletion fields that are set but have no effect in local mode. */
 function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
   const set = {
     snapshotName: spec.snapshotName !== '',
@@ -108,7 +111,7 @@ function onlyOnKubernetes(spec: MemoryCluster['spec']): readonly string[] {
   return Object.entries(set).flatMap(([field, isSet]) => (isSet ? [field] : []));
 }
 
-/** What came along with the passwords of a user. */
+/** Returns warnings about stray characters in a user's passwords. */
 function odditiesOf(user: User | undefined, { secrets }: Manifests): string[] {
   const references = user?.spec.authenticationMode.passwords ?? [];
   return references.flatMap(({ name, key }) => {
@@ -133,7 +136,7 @@ function aclOf(
   const users: AdmittedUser[] = [];
   for (const name of acl.spec.userNames) {
     const user = manifests.users.get(name);
-    // objects in files have no uid
+    // Objects in files have no uid.
     if (user !== undefined) {
       users.push({ name, uid: '', setting: userSetting(user, manifests, problems) });
     } else if (name !== DEFAULT_USER) {

@@ -1,7 +1,7 @@
 /**
- * Loaded into every member of a local cluster (`node --import`): when the process that started it is
- * gone, however it went, its end of our stdin closes and the member stops as if told to. Without this
- * a `kill -9` of the supervisor would leave members that hold ports and disks.
+ * Stops a member of a local cluster when its parent process exits. It is loaded into every member with `node --import`.
+ * However the parent exits, the member's stdin closes and the member sends itself SIGTERM. Otherwise a `kill -9` of the
+ * supervisor would leave members that hold ports and disks.
  */
 process.stdin.on('close', () => process.kill(process.pid, 'SIGTERM'));
 process.stdin.on('error', () => process.kill(process.pid, 'SIGTERM'));

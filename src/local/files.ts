@@ -1,21 +1,21 @@
 /**
- * What a local cluster keeps in its directory, and how it is written: every file is replaced whole
- * (written beside, synced, renamed), so that a crash leaves the old or the new one.
+ * Defines the directory layout of a local cluster and writes its files atomically. A file is written under a temporary
+ * name, synced and renamed, so a crash leaves either the old or the new version.
  *
  *   DIR/<cluster>/state.json                    ports, settings revision
- *   DIR/<cluster>/ca.crt                        for clients (TLS only)
- *   DIR/<cluster>/encryption-key              of spec.storage.encryption
- *   DIR/<cluster>/recover                     an order that is to be carried out: recovery.ts
+ *   DIR/<cluster>/ca.crt                        CA for clients (TLS only)
+ *   DIR/<cluster>/encryption-key                key of spec.storage.encryption
+ *   DIR/<cluster>/recover                       a pending recovery request (recovery.ts)
  *   DIR/<cluster>/pki/…                         CA keys and the operator's certificate
- *   DIR/<cluster>/courier/                      tls.crt tls.key ca.crt of who makes backups
- *   DIR/<cluster>/courier/<snapshot>/           what is told to who makes that one
- *   DIR/<cluster>/shard-<shard>/identity.json   the bootstrap record; its creation decides it
- *   DIR/<cluster>/shard-<shard>/retiring …      what became of the shard: records.ts
- *   DIR/<cluster>/<member>/data                 the member's own
- *   DIR/<cluster>/<member>/data.1 …             what it had when it was taken away
+ *   DIR/<cluster>/courier/                      tls.crt tls.key ca.crt of backup jobs
+ *   DIR/<cluster>/courier/<snapshot>/           task and keys of one backup job
+ *   DIR/<cluster>/shard-<shard>/identity.json   the bootstrap record; creating it forms the shard
+ *   DIR/<cluster>/shard-<shard>/retiring …      marker files for the shard's state (records.ts)
+ *   DIR/<cluster>/<member>/data                 the member's data directory
+ *   DIR/<cluster>/<member>/data.1 …             data kept after the member was removed
  *   DIR/<cluster>/<member>/tls/{client,peer}    tls.crt tls.key ca.crt
- *   DIR/<cluster>/<member>/node.log             what the member's processes say
- *   DIR/volume.<claim>/                         backups for the claim of a volume; no cluster has such a name
+ *   DIR/<cluster>/<member>/node.log             output of the member's processes
+ *   DIR/volume.<claim>/                         backups for a volume claim; never a cluster name
  */
 import {
   closeSync,
@@ -30,7 +30,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Empty files beside the record of a shard. */
+/** Names of the empty marker files next to a shard's bootstrap record. */
 export type ShardMark = 'adopted' | 'retiring' | 'retired';
 
 export const clusterFiles = (directory: string, cluster: string) => {
@@ -68,7 +68,7 @@ export const clusterFiles = (directory: string, cluster: string) => {
 
 export type ClusterFiles = ReturnType<typeof clusterFiles>;
 
-/** Null when there is no such file. */
+/** Returns null if the file does not exist. */
 export function readText(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
@@ -78,24 +78,27 @@ export function readText(path: string): string | null {
   }
 }
 
-/** A file that only this program writes is not as it was written. */
+/** A file that only this program writes is corrupt. */
 export class DamagedFileError extends Error {
   override readonly name = 'DamagedFileError';
   readonly code = 'FILE_DAMAGED';
 
   constructor(path: string, cause: unknown) {
-    super(`${path} is damaged: put back a copy of it, or begin anew with another --data`, {
-      cause,
-    });
+    super(
+      `${path} is damaged: restore it from a copy, or start over with another --data directory`,
+      {
+        cause,
+      },
+    );
   }
 }
 
-/** Null when there is no such file; throws {@link DamagedFileError} when it holds no JSON. */
+/** Returns null if the file does not exist. Throws {@link DamagedFileError} if it is not JSON. */
 export function readJson(path: string): unknown {
   const content = readText(path);
   if (content === null) return null;
   try {
-    // editors leave a mark at the start
+    // Some editors add a byte order mark.
     return JSON.parse(content.replace(/^\uFEFF/, ''));
   } catch (cause) {
     throw new DamagedFileError(path, cause);
@@ -108,7 +111,7 @@ export function writeFile(path: string, content: string, mode = 0o644): void {
   syncDirectory(dirname(path));
 }
 
-/** Creates a file; false, and nothing changed, when it exists already. */
+/** Creates a file. Returns false and changes nothing if it already exists. */
 export function createFile(path: string, content: string): boolean {
   const beside = writeBeside(path, content, 0o644);
   try {

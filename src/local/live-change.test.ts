@@ -1,4 +1,4 @@
-/** What a running cluster takes of a changed manifest, and what it says. */
+/** Tests which manifest changes a running cluster applies, and how it reports them. */
 import { expect, test } from 'vitest';
 import { type ClusterDefinition, defineClusters } from './definition.ts';
 import { liveChange } from './live-change.ts';
@@ -20,21 +20,21 @@ test.for([
   ['storage.reclaimPolicy', { storage: { reclaimPolicy: 'Delete' } }],
   ['parameters.timeout', { parameters: { timeout: '60' } }],
   ['aclName, users', { aclName: 'staff' }],
-] as const)('%s: followed, while what needs a new start stays', ([fields, spec]) => {
+] as const)('%s is applied, while changes that need a restart are not', ([fields, spec]) => {
   expect(liveChange(shop({}), shop({ ...spec, durability: 'async' }))).toEqual({
     definition: shop(spec),
     lines: [`follows its manifest: ${fields}`, 'needs a new start for: durability'],
   });
 });
 
-test('a plain Redis gets no more shards before a new start', () => {
+test('a standalone cluster gets no more shards until it restarts', () => {
   const plain = shop({ clusterMode: false });
   const { definition, lines } = liveChange(plain, shop({ numShards: 2 }));
   expect(definition).toEqual(plain);
   expect(lines.join()).toMatch(/^needs a new start for: .*numShards/);
 });
 
-test('a manifest that has lost its aclName lets nobody in, and changes nothing', () => {
+test('a manifest that has lost its aclName is ignored and does not open the cluster', () => {
   const closed = shop({ aclName: 'staff', numShards: 3 });
   const { definition, lines } = liveChange(closed, shop({}));
   expect(definition).toBe(closed);

@@ -1,19 +1,19 @@
 /**
- * What a running cluster takes of a changed manifest. Invariant: all else stays as it was started, also for members
- * that are added, so that the members of a shard never differ in it.
+ * Selects the manifest changes that a running cluster can apply. Invariant: all other settings keep their values from
+ * startup, even for members that are added later, so the members of a shard never differ in them.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterDefinition } from './definition.ts';
 import { isRecord } from './manifest/manifest.ts';
 
 export interface LiveChange {
-  /** What the cluster goes by from now on. */
+  /** The definition that the cluster uses from now on. */
   readonly definition: ClusterDefinition;
-  /** What it follows and what not, in words. */
+  /** Messages that list which changes were applied and which were not. */
   readonly lines: readonly string[];
 }
 
-/** What a definition has besides its spec, as people know it. */
+/** The parts of a definition besides its spec, with the names that users know them by. */
 const PARTS = [
   ['acl', 'users'],
   ['namespace', 'metadata.namespace'],
@@ -23,24 +23,24 @@ const PARTS = [
 ] as const;
 
 export function liveChange(running: ClusterDefinition, wanted: ClusterDefinition): LiveChange {
-  // A file that was cut off before its aclName is valid, and would let everybody in.
+  // A file that was truncated before its aclName is valid, but would allow access without a password.
   if (wanted.acl.state === 'open' && running.acl.state !== 'open') {
-    const line = `goes on as it was: to open it to everybody, without the ACL ${running.spec.aclName}, needs a new start`;
+    const line = `manifest ignored: removing the ACL ${running.spec.aclName} opens the cluster to all clients and requires a restart`;
     return { definition: running, lines: [line] };
   }
   const definition = withLiveParts(running, wanted);
   const followed = differences(running, definition);
   const left = differences(definition, wanted);
-  // A member opens that port at its start, if its shard has all slots then.
+  // A member opens the Sentinel port only at startup, and only if its shard has all slots then.
   if (definition.spec.numShards === 1 && running.spec.numShards > 1) left.push('Sentinel');
   const inactive = wanted.inactive.filter((field) => !running.inactive.includes(field));
   const lines = [
-    ...listed('follows its manifest', followed),
-    ...listed('needs a new start for', left),
-    ...listed('without effect for now', inactive),
+    ...listed('applying changes to', followed),
+    ...listed('restart required for', left),
+    ...listed('ignored fields', inactive),
     ...wanted.oddities.filter((oddity) => !running.oddities.includes(oddity)),
   ];
-  return { definition, lines: lines.length > 0 ? lines : ['its manifest asks for nothing new'] };
+  return { definition, lines: lines.length > 0 ? lines : ['no changes in the manifest'] };
 }
 
 function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): ClusterDefinition {
@@ -48,7 +48,7 @@ function withLiveParts(running: ClusterDefinition, wanted: ClusterDefinition): C
   const { spec: wish, acl, users, inactive, oddities } = wanted;
   const spec = {
     ...was,
-    // Members of a plain Redis would not send clients on to other shards.
+    // Members in standalone mode would not redirect clients to other shards.
     numShards: was.clusterMode ? wish.numShards : was.numShards,
     numReplicasPerShard: wish.numReplicasPerShard,
     transactionLog: { ...was.transactionLog, copies: wish.transactionLog.copies },

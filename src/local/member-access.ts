@@ -1,4 +1,6 @@
-/** How a courier finds the members of a local cluster, also from another process than the one that runs them. */
+/**
+ * Reads the member addresses that a backup job needs from a local cluster's files, so that it works from any process.
+ */
 import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import { type ClusterFiles, readJson } from './files.ts';
@@ -6,10 +8,10 @@ import { LOOPBACK } from './ports.ts';
 import { readRecords } from './records.ts';
 import type { ClusterState, ServingFacts } from './state.ts';
 
-/** What a backup is of. */
+/** The cluster to back up. */
 export type BackupSource = ServingFacts & Pick<BackupTask, 'cluster'>;
 
-/** Null when there is no such cluster, or it was never whole. */
+/** Returns null if the cluster does not exist or was never formed. */
 export function sourceOf(
   files: ClusterFiles,
   { name, namespace }: { readonly name: string; readonly namespace: string },
@@ -24,7 +26,7 @@ export function sourceOf(
       members: Object.entries(state.ports).flatMap(([member, ports]) => {
         const { shard, kind = 'data' } = parseMemberName(member) ?? {};
         if (shard !== record.shard) return [];
-        // Members that came later are not in the record; whoever makes a backup asks them by name.
+        // Members that joined later are not in the record. A backup job does not need their memberId.
         const memberId = record.voters.find((voter) => voter.name === member)?.memberId ?? '';
         return [{ name: member, memberId, kind, host: LOOPBACK, adminPort: ports.admin }];
       }),

@@ -1,4 +1,4 @@
-/** Who belongs to a local cluster: the shards and members that its manifest asks for, and those that are there. */
+/** Lists the shards and members of a local cluster: those that its manifest requests, and those that exist. */
 import type { MemberStatus } from '#admin-client/wire.ts';
 import {
   type Member,
@@ -16,20 +16,20 @@ import type { ClusterFiles } from './files.ts';
 import { existingMembers, readShardRecords } from './records.ts';
 
 export interface Roster extends ShardsDecision {
-  /** Also those that are to leave. */
+  /** Includes members that are being removed. */
   readonly members: readonly Member[];
-  /** Shards that have been formed and are not gone. */
+  /** Shards that were formed and have not been removed. */
   readonly formed: ReadonlySet<string>;
 }
 
 export interface RosterFacts extends Pick<ShapeFacts, 'going' | 'hindrance'> {
-  /** Members that run. */
+  /** The running members. */
   readonly running: readonly Member[];
-  /** null: it does not answer. */
+  /** Returns null if the member does not respond. */
   readonly statusOf: (member: string) => MemberStatus | null;
 }
 
-/** Before anybody has been asked: then nothing begins to change, and all that are there are needed. */
+/** The observed state before any member was polled. With it, no change starts and all existing members are kept. */
 export const NOBODY_ASKED: RosterFacts = {
   running: [],
   going: [],

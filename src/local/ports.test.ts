@@ -15,7 +15,7 @@ async function take(port: number): Promise<void> {
   servers.push(server);
 }
 
-test('clients meet consecutive ports from the base on; log members have none', async () => {
+test('client ports are consecutive from the base port, and log members have none', async () => {
   const [{ client: base }] = await choosePorts(['data', 'data', 'data'], 0);
   const ports = await choosePorts(['data', 'log', 'data'], base);
   expect(ports.map(({ client }) => client)).toEqual([base, 0, base + 1]);
@@ -24,7 +24,7 @@ test('clients meet consecutive ports from the base on; log members have none', a
   expect(new Set(used).size).toBe(used.length);
 });
 
-test('all ports of a cluster are one range from the base port on', async () => {
+test('all ports of a cluster form one range from the base port', async () => {
   const kinds = ['data', 'data', 'log'] as const;
   const [{ client: base }] = await choosePorts([...kinds, ...kinds], 0);
   const ports = portsOf(await choosePorts(kinds, base));
@@ -32,7 +32,7 @@ test('all ports of a cluster are one range from the base port on', async () => {
   expect([ports[0], ports[15]]).toEqual([base, base + 15]);
 });
 
-test('a base port with too few ports after it is an error that names the highest that does', async () => {
+test('a base port that is too high is an error that names the highest valid one', async () => {
   await expect(choosePorts(['data', 'log'], 65_530)).rejects.toMatchObject({
     code: 'NO_ROOM',
     message: expect.stringContaining('65526 at most'),
@@ -49,7 +49,7 @@ test('a client port that is taken is an error that names it', async () => {
   });
 });
 
-test('any other port that is taken is passed over', async () => {
+test('any other port that is taken is skipped', async () => {
   const [{ client: base, peer }] = await choosePorts(['data'], 0);
   await take(peer);
   const [chosen] = await choosePorts(['data'], base);

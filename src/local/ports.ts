@@ -1,8 +1,8 @@
 /**
- * Which loopback ports the members of a local cluster listen on: one short range from the base port on. First the
- * ports that clients meet, one a data member, shard by shard: the first data member of shard 1 has the base port.
- * Then those that nobody types (peers, metrics, admin, pulse), four a member, and one more a data member for clients of
- * Sentinel, where one that is taken is passed over.
+ * Assigns loopback ports to the members of a local cluster, in one short range from the base port. Client ports come
+ * first, one for each data member, shard by shard; the first data member of shard 1 has the base port. Internal ports
+ * follow: four for each member (peer, metrics, admin, heartbeat), plus a Sentinel port for each data member. An
+ * internal port that is in use is skipped.
  */
 import { createServer } from 'node:net';
 
@@ -18,13 +18,13 @@ export interface MemberPorts {
 }
 
 export const LOOPBACK = '127.0.0.1';
-/** Of each member, besides those for clients, and for clients of Sentinel. */
+/** The number of ports for each member, not counting its client and Sentinel ports. */
 const HIDDEN_PORTS = 4;
 export const HIGHEST_PORT = 65_535;
 /** Below the ephemeral ports of Linux and macOS, so that an outgoing connection takes none of them. */
 const ANY_BASE = { from: 10_000, count: 18_000 };
 
-/** A cluster cannot have the ports that it was to have. */
+/** A cluster cannot get the ports that it needs. */
 export class PortError extends Error {
   readonly code: 'PORT_TAKEN' | 'NO_ROOM';
   readonly port: number;
@@ -39,8 +39,8 @@ export class PortError extends Error {
 type Kinds = readonly ('data' | 'log')[];
 
 /**
- * Free ports for `kinds`, in that order. `basePort` 0 means any free base, found with `random` (0 to 1).
- * Throws {@link PortError} when one of the wanted client ports is taken, or too few follow the base port.
+ * Returns free ports for `kinds`, in that order. `basePort` 0 picks any free base, using `random` (0 to 1). Throws
+ * {@link PortError} if a client port is in use or too few ports follow the base port.
  */
 export async function choosePorts(
   kinds: Kinds,
@@ -78,7 +78,7 @@ async function portsFrom(kinds: Kinds, base: number): Promise<MemberPorts[]> {
   const wanted = clients * 2 + kinds.length * HIDDEN_PORTS;
   const noRoom = (): PortError => {
     const highest = HIGHEST_PORT + 1 - wanted;
-    const message = `the ${kinds.length} members take ${wanted} ports, which are not free from ${base} on; the base port can be ${highest} at most`;
+    const message = `the ${kinds.length} members need ${wanted} free ports starting at ${base}; the base port can be ${highest} at most`;
     return new PortError('NO_ROOM', base, message);
   };
   if (base + wanted > HIGHEST_PORT + 1) throw noRoom();
@@ -106,9 +106,10 @@ async function portsFrom(kinds: Kinds, base: number): Promise<MemberPorts[]> {
 }
 
 /**
- * Ports for more members of a cluster that is there: the next free ones after its own, so that no address changes.
+ * Assigns ports to new members of an existing cluster. It uses the next free ports, so that no existing address
+ * changes.
  *
- * @param taken though nobody may listen there now
+ * @param taken reserved ports, which are avoided even if they are free now.
  */
 export async function addPorts(
   kinds: Kinds,
@@ -141,7 +142,9 @@ export async function addPorts(
   return added;
 }
 
-/** The same ports, but that where nobody types them, others take the place of those that somebody has taken. */
+/**
+ * Returns the same ports, but reassigns a member's internal ports if any of them is in use. Client ports never change.
+ */
 export async function withoutTaken(
   members: readonly MemberPorts[],
   taken: readonly number[],
@@ -156,10 +159,7 @@ export async function withoutTaken(
   return kept;
 }
 
-/**
- * The same ports, with those that clients of Sentinel use, which a cluster of an older version does not have yet; 0
- * where none is left.
- */
+/** Adds Sentinel ports to a cluster from an older version that has none. A member gets 0 if no port is left. */
 export async function withSentinelPorts(
   members: readonly (Omit<MemberPorts, 'sentinel'> & { readonly sentinel?: number })[],
 ): Promise<MemberPorts[]> {
@@ -177,7 +177,7 @@ export async function withSentinelPorts(
   return completed;
 }
 
-/** Names the next base port from which `count` ports are free. */
+/** Builds the error for a port in use. It suggests the next base port with `count` free ports. */
 async function taken(port: number, count: number): Promise<PortError> {
   let base = port + 1;
   for (let at = base; at < base + count && at <= HIGHEST_PORT; at++) {
@@ -188,7 +188,7 @@ async function taken(port: number, count: number): Promise<PortError> {
   return new PortError('PORT_TAKEN', port, message);
 }
 
-/** Can this port of the loopback interface be listened on now? */
+/** True if this loopback port is available for listening. */
 export function isFree(port: number): Promise<boolean> {
   if (port > HIGHEST_PORT) return Promise.resolve(false);
   return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 /**
- * The members of a local cluster as processes, each with the client that asks it: what a kubelet and the volumes are
- * elsewhere.
+ * Manages the processes, data directories and admin API clients of a local cluster's members, as the kubelet and
+ * volumes do on Kubernetes.
  */
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -19,12 +19,12 @@ import { type ProcessEvent, SupervisedProcess } from './supervisor.ts';
 /** Written by a node at its first start, before anything else. */
 const IDENTITY_FILE = 'identity.json';
 
-/** The member's data directory is there and was used before. */
+/** True if the member's data directory exists and has been used. */
 export function hasDisk(files: ClusterFiles, member: string): boolean {
   return existsSync(join(files.member(member).data, IDENTITY_FILE));
 }
 
-/** A member and where it listens. */
+/** A member with its ports and log file. */
 export interface LocalMember extends Member {
   readonly ports: MemberPorts;
   readonly logFile: string;
@@ -48,19 +48,19 @@ export interface ProcessesOptions {
 export class Processes {
   #options: ProcessesOptions;
   readonly #running = new Map<string, RunningMember>();
-  /** By member, the process that was last seen to have an identity on its disk. */
+  /** For each member, the PID that was last seen with an identity file on its disk. */
   readonly #seen = new Map<string, number>();
 
   constructor(options: ProcessesOptions) {
     this.#options = options;
   }
 
-  /** For members that are started or dismissed from now on. */
+  /** Sets the definition for members that are started or removed from now on. */
   follow(definition: ClusterDefinition): void {
     this.#options = { ...this.#options, definition };
   }
 
-  /** By name. */
+  /** The running members, by name. */
   get all(): ReadonlyMap<string, RunningMember> {
     return this.#running;
   }
@@ -91,7 +91,7 @@ export class Processes {
     process.start();
   }
 
-  /** Ends a member that has left, and takes its data away, or aside; where that is then, '' for nowhere. */
+  /** Stops a removed member and deletes or archives its data. Returns the archive folder, or '' if there is none. */
   async dismiss(name: string): Promise<string> {
     const running = this.#running.get(name);
     running?.liveness.stop();
@@ -101,7 +101,7 @@ export class Processes {
     this.#seen.delete(name);
     const { definition, files } = this.#options;
     const { data } = files.member(name);
-    // A disk whose shard lost its record may hold all that is left of it.
+    // If the shard's bootstrap record is lost, this disk may hold the only copy of its data.
     const isLost =
       wasFormed(files, name) && readRecord(files, parseMemberName(name)?.shard ?? '') === undefined;
     const isKept = definition.spec.storage.reclaimPolicy === 'Retain' || isLost;
@@ -111,8 +111,9 @@ export class Processes {
   }
 
   /**
-   * A process goes on in a directory that was deleted, and would find out at a bad moment: names of those ended. What
-   * it has written there since, or the deletion has left, would keep the next from beginning anew.
+   * Kills members whose data directory was deleted, and returns their names. Such a process keeps running and would
+   * fail at an arbitrary later time. Leftover files are archived, because they would prevent a start with an empty
+   * disk.
    */
   endThoseWithoutDisk(): readonly string[] {
     const gone: string[] = [];
@@ -141,7 +142,7 @@ export class Processes {
   }
 }
 
-/** Removes what Holdfast keeps for a member. Other files, and data that was set aside earlier, stay in its folder. */
+/** Deletes Holdfast's files for a member. Unrelated files and previously archived data stay in its folder. */
 function removeMember({
   home,
   data,
@@ -156,7 +157,7 @@ function removeMember({
   }
 }
 
-/** Gives the folder another name, which it returns. */
+/** Renames the data folder to the next free `data.N` and returns the new path. */
 function setAside(data: string): string {
   let number = 1;
   while (existsSync(`${data}.${number}`)) number++;

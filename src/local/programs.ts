@@ -1,6 +1,6 @@
 /**
- * The programs that local mode starts. HOLDFAST_PROGRAMS is for whoever starts hundreds of them from a checkout, as the
- * tests do: the folder that a build was written to, whose programs start in a third of the time.
+ * Locates the programs that local mode starts. Tests start hundreds of them from a checkout, so they set
+ * HOLDFAST_PROGRAMS to the output folder of a build, whose programs start in a third of the time.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,5 +14,5 @@ function find(name: string): string {
 
 export const NODE_MAIN = find('node/main');
 export const BACKUP_MAIN = find('backup/main');
-/** Loaded into a process that is to end when we do; its stdin is a pipe. */
+/** Loaded into a child process so that it exits with this process. The child's stdin must be a pipe. */
 export const EXIT_WITH_PARENT = find('local/exit-with-parent');

@@ -1,6 +1,6 @@
 /**
- * What the operator does for a cluster, on this machine: asks all members, lets `#operator/topology` decide what each
- * shard needs, and does the next of it. Members are started and stopped by their owner.
+ * Reconciles a local cluster as the operator would: polls all members, lets `#operator/topology` decide what each shard
+ * needs, and performs the next step. The caller starts and stops the members' processes.
  */
 import { join } from 'node:path';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -44,8 +44,8 @@ export interface ReconciledMember {
 export type ReconcilerEvent =
   | { readonly type: 'formed'; readonly shard: string }
   /**
-   * A member with an empty disk is let in step by step, until it votes and `removed` is the memberId whose place it
-   * took; one that is not wanted any more has `left`.
+   * A step of a membership change. A member with an empty disk joins, becomes a learner and then a voter; `removed`
+   * reports the memberId that it replaced. `left` reports a member that the manifest no longer requests.
    */
   | {
       readonly type: 'membership';
@@ -60,49 +60,49 @@ export type ReconcilerEvent =
       readonly code: string;
       readonly keptIn: string;
     }
-  /** Slots that have yet to go to other shards; 0: all are where they should be. */
+  /** The number of slots that still have to migrate; 0 when resharding is complete. */
   | { readonly type: 'resharding'; readonly slotsToGo: number }
-  /** Of a shard that lost its majority, and what came of an order to go on. */
+  /** Reports that a shard lost its majority, or the result of a recovery request. */
   | { readonly type: 'recovery'; readonly message: string }
-  /** The shard has no slots any more, and goes. */
+  /** The shard has no slots left and is being removed. */
   | { readonly type: 'retired'; readonly shard: string };
 
 export interface ReconcilerOptions {
   readonly definition: ClusterDefinition;
   readonly files: ClusterFiles;
   readonly state: LiveState;
-  /** By name; filled by the owner. */
+  /** The members by name. The caller maintains this map. */
   readonly members: ReadonlyMap<string, ReconciledMember>;
-  /** The host by which member `from` finds another, `to`. */
+  /** Returns the host at which member `from` reaches member `to`. */
   readonly hostFor: (from: string, to: string) => string;
-  /** Shards begin with the content of a backup, which somebody brings to their members. */
+  /** True if shards are formed from initial snapshots, which the caller uploads to their members. */
   readonly beginsWithSeed: boolean;
   readonly onEvent: (event: ReconcilerEvent) => void;
 }
 
-/** What a look at all members has found. */
+/** The observed state from one poll of all members. */
 export interface Look {
   readonly roster: Roster;
   readonly shards: readonly ShardView[];
-  /** Who is to run. */
+  /** The members that should be running. */
   readonly members: readonly Member[];
-  /** Who has left, and of whom there still is something. */
+  /** Removed members that still have a process or data to clean up. */
   readonly departed: readonly Member[];
-  /** Why the cluster does not get the shards that it is asked for, until a person does something; '' when it does. */
+  /** The reason why the requested shard count cannot be applied without an administrator; '' if it can. */
   readonly refused: string;
 }
 
-/** What is still to be done, in words. */
+/** Descriptions of the remaining work. */
 export interface Progress {
-  /** Until then not all slots are served as they should be. */
+  /** Work that must finish before all slots are served correctly. */
   readonly missing: readonly string[];
-  /** Meanwhile the cluster serves. */
+  /** Work during which the cluster keeps serving. */
   readonly changing: readonly string[];
 }
 
 type BlockedStep = Extract<FormationStep, { step: 'blocked' }>;
 
-/** Only a person can go on. */
+/** The cluster cannot continue without an administrator. */
 export class BlockedError extends Error {
   override readonly name = 'BlockedError';
   readonly reason: BlockedStep['reason'];
@@ -117,14 +117,14 @@ const CHANGES = { 'add-learner': 'learns', promote: 'votes', remove: 'removed' }
 
 export class Reconciler {
   #options: ReconcilerOptions;
-  /** memberIds that members of a name were last seen with. */
+  /** The last seen memberId for each member name. */
   readonly #memberIds = new Map<string, string>();
-  /** What each memberId was told of the others. */
+  /** The peer hints that were last sent to each memberId. */
   readonly #introduced = new Map<string, string>();
-  /** What each shard owned when its primary was last seen. */
+  /** The slots that each shard owned when its primary was last seen. */
   readonly #before = new Map<string, readonly string[]>();
   readonly #recovery: Recovery;
-  /** As last told. */
+  /** The last reported value. */
   #slotsToGo = 0;
 
   constructor(options: ReconcilerOptions) {
@@ -138,12 +138,12 @@ export class Reconciler {
     });
   }
 
-  /** Not between a {@link look} and its {@link advance}. */
+  /** Changes the definition. Do not call it between {@link look} and its {@link advance}. */
   follow(definition: ClusterDefinition): void {
     this.#options = { ...this.#options, definition };
   }
 
-  /** What the members of a shard say; of all shards when none is named. */
+  /** Polls the status of a shard's members, or of all members if `shard` is omitted. */
   async observe(shard?: string): Promise<SeenMember[]> {
     const members = [...this.#options.members.values()];
     return await Promise.all(
@@ -161,7 +161,7 @@ export class Reconciler {
     );
   }
 
-  /** Asks everybody, and changes nothing. */
+  /** Observes all members without changing anything. */
   async look(): Promise<Look> {
     const { definition, files, state } = this.#options;
     const running = await this.observe();
@@ -191,7 +191,10 @@ export class Reconciler {
     };
   }
 
-  /** One step for each shard. Throws {@link BlockedError} when the other shards have had theirs. */
+  /**
+   * Performs one step for each shard. Throws {@link BlockedError} for a blocked shard after the others have taken their
+   * step.
+   */
   async advance({ roster, shards, refused }: Look): Promise<Progress> {
     const settings = this.#settingsOf(shards);
     const isWhole = hasAllSlots(shards);
@@ -219,7 +222,10 @@ export class Reconciler {
     return { missing, changing };
   }
 
-  /** From the first time on that all slots are served, they can be anywhere. */
+  /**
+   * Records that all slots have been served, after which any shard may own any slot, and which shards are being
+   * removed.
+   */
   #remember(shards: readonly ShardView[]): void {
     const { state } = this.#options;
     const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
@@ -227,7 +233,7 @@ export class Reconciler {
     if (!served || leaving.join() !== before.join()) state.change({ served: true, leaving });
   }
 
-  /** Has primaries give slots away, and shards retire that have none; what is under way. */
+  /** Sends migration goals to the primaries and retires empty shards. Returns descriptions of the work in progress. */
   async #reshard(shards: readonly ShardView[], { revision }: Settings): Promise<string[]> {
     const { files, state, onEvent } = this.#options;
     const { division = null } = state.now;
@@ -239,7 +245,7 @@ export class Reconciler {
       onEvent({ type: 'resharding', slotsToGo });
     }
     if (slotsToGo !== null && slotsToGo > 0) {
-      doing.push(`${slotsToGo} slots have yet to go to other shards`);
+      doing.push(`${slotsToGo} slots remain to be migrated`);
     }
     try {
       for (const { name, primary } of shards) {
@@ -247,7 +253,7 @@ export class Reconciler {
         if (primary === undefined) continue;
         if (to !== undefined) await this.#client(primary.name).putMoves({ to });
         else if (empty.includes(name)) {
-          // First it is settled that the shard goes: once told, it takes no slots any more.
+          // Record the removal first, because the shard permanently stops accepting slots after this request.
           markShard(files, name, 'retiring');
           await this.#client(primary.name).retire();
           markShard(files, name, 'retired');
@@ -264,7 +270,7 @@ export class Reconciler {
       doing.push(error.message);
     }
     const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
-    if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being taken away`);
+    if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being removed`);
     return doing;
   }
 
@@ -273,7 +279,7 @@ export class Reconciler {
     const ofShard = Map.groupBy(members, ({ shard }) => shard);
     const records = new Map(planned.map(({ name }) => [name, readRecord(files, name)]));
     const seeds = new Map(planned.map(({ name }) => [name, commonSeed(ofShard.get(name) ?? [])]));
-    // a part of a backup is none
+    // Form no shard from a backup until every shard has its initial snapshot.
     const isWhole = planned.every(({ name }) => seeds.get(name) !== null || records.get(name));
     const now = new Date().toISOString();
     const view = (shard: PlannedShard, grants?: readonly SlotRange[] | null): ShardView => {
@@ -308,14 +314,14 @@ export class Reconciler {
     return [...this.#before].map(([name, slots]) => ({ name, slots }));
   }
 
-  /** What was done, or is waited for; null when the shard has all that it needs. */
+  /** Returns a description of the step taken or awaited, or null if the shard needs nothing. */
   async #advance(shard: ShardView, settings: Settings): Promise<string | null> {
     const { formation } = shard;
     try {
       if (formation.step !== 'formed') return await this.#form(shard, formation);
       return (await this.#changeMembership(shard)) ?? (await this.#equip(shard, settings));
     } catch (error) {
-      // whoever did not answer now, or has moved on, will be asked again
+      // The member did not respond, or the request was stale. The next reconcile retries.
       if (error instanceof NodeClientError) return error.message;
       throw error;
     }
@@ -336,7 +342,7 @@ export class Reconciler {
         if (this.#options.definition.spec.storage.adoptClusterId === step.record.clusterId) {
           markShard(files, shard, 'adopted');
         }
-        // whoever creates the file first has decided; it is read again in the next step
+        // The first writer of the file wins. The next step reads the file again.
         createFile(files.identity(shard), `${JSON.stringify(step.record, null, 2)}\n`);
         return 'is being formed';
       case 'bootstrap':
@@ -348,7 +354,7 @@ export class Reconciler {
     }
   }
 
-  /** What was done; null when there is nothing to do now. */
+  /** Performs the next membership step and describes it. Returns null if there is nothing to do now. */
   async #changeMembership({
     membership: next,
     record,
@@ -371,7 +377,7 @@ export class Reconciler {
         if (code === undefined)
           onEvent({ type: 'membership', member, change: 'set-aside', memberId });
         else onEvent({ type: 'damaged', member, code, keptIn });
-        return `${member} starts anew`;
+        return `${member} is restarting with an empty disk`;
       }
       case 'change': {
         const { leader, member, change, memberId, configIndex, term } = next;
@@ -384,20 +390,20 @@ export class Reconciler {
       case 'hand-over': {
         const { leader, member, memberId: target, configIndex, term } = next;
         await this.#client(leader).handOver({ configIndex, term, target });
-        return `${leader} leaves, and hands over to ${member} before`;
+        return `${leader} is switching over to ${member} before it is removed`;
       }
       default:
         return null;
     }
   }
 
-  /** Gives a formed shard its settings, and members the addresses of the others; what it lacks to be ready. */
+  /** Sends a formed shard its settings and peer addresses. Returns the reason why it is not ready, or null. */
   async #equip(shard: ShardView, settings: Settings): Promise<string | null> {
     const { members, primary, membership } = shard;
     const { definition } = this.#options;
     if (primary !== undefined && lacksSettings(primary.status, settings)) {
       await this.#client(primary.name).putSettings(settings);
-      return 'members learn their users';
+      return 'is applying users and parameters';
     }
     await this.#introduce(members);
     if (primary === undefined)
@@ -415,7 +421,7 @@ export class Reconciler {
     return found.client;
   }
 
-  /** Kept before anybody is given them. */
+  /** Computes the settings, and persists them before they are sent to any member. */
   #settingsOf(shards: readonly ShardView[]): Settings {
     const { definition, state } = this.#options;
     const { settings, changed } = settingsFor(
@@ -429,8 +435,8 @@ export class Reconciler {
   }
 
   /**
-   * Tells members where the others are: at every start, because ports may differ from the last run's, and
-   * again when more is known.
+   * Sends each member the addresses of the others: at every start, because ports may have changed, and whenever the
+   * hints change.
    */
   async #introduce(observed: readonly SeenMember[]): Promise<void> {
     for (const { name, status } of observed) {
@@ -445,7 +451,7 @@ export class Reconciler {
     }
   }
 
-  /** Where the member called `from` finds another. */
+  /** Returns the address at which member `from` reaches another member. */
   #hint(from: string, { name, shard, kind, ports }: LocalMember): PeerHint {
     const memberId = this.#memberIds.get(name) ?? this.#firstIdOf(shard, name);
     const host = name === from ? LOOPBACK : this.#options.hostFor(from, name);
@@ -459,25 +465,31 @@ export class Reconciler {
   }
 }
 
-/** Not each slice that has moved is worth a line. */
+/** Limits progress reports, so that not every migrated slice prints a line. */
 function isNews(slotsToGo: number, told: number): boolean {
   return slotsToGo > told || told - slotsToGo >= SLOT_COUNT / 8 || (slotsToGo === 0 && told > 0);
 }
 
-/** Do those that serve own all slots? */
+/** True if the shards that have a primary own all slots. */
 function hasAllSlots(shards: readonly ShardView[]): boolean {
   const owners = ownersOf(shards.filter(({ primary }) => primary !== undefined)) ?? [];
   return countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
 }
 
-/** Is nobody kept waiting by what the shard still lacks? When all slots are served it may have none. */
+/**
+ * True if the shard's remaining work does not block clients. Assumes that all slots are served, so this shard may own
+ * none.
+ */
 function servesMeanwhile(shard: ShardView, settings: Settings): boolean {
   const { primary, leaving } = shard;
   if (primary === undefined || primary.status.slots.length === 0) return true;
   return !lacksSettings(primary.status, settings) && (leaving || isReshaping(shard));
 }
 
-/** Keys of further databases, which a plain cluster has, would not move with their slots. */
+/**
+ * Returns a blocker message if databases 1 to 15 hold keys from standalone mode, which would not migrate with their
+ * slots.
+ */
 function hiddenKeys(members: readonly SeenMember[]): string {
   const { furtherKeys = 0 } = primaryOf(members)?.status ?? {};
   if (furtherKeys === 0) return '';

@@ -1,6 +1,6 @@
 /**
- * What the folder of a local cluster says of its shards and members: the bootstrap records, each in a file whose
- * creation decides it, with marks beside them, and whose data is there.
+ * Reads the shards and members of a local cluster from its folder: the bootstrap records, the marker files next to
+ * them, and the members' data directories. Creating a record's file forms the shard.
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,12 +9,12 @@ import { type Member, parseMemberName } from '#operator/topology/members.ts';
 import type { ShardRecords } from '#operator/topology/shards.ts';
 import { type ClusterFiles, createFile, readJson, type ShardMark } from './files.ts';
 
-/** Undefined before the shard is formed. */
+/** Returns undefined before the shard is formed. */
 export function readRecord(files: ClusterFiles, shard: string): BootstrapRecord | undefined {
   return (readJson(files.identity(shard)) as BootstrapRecord | null) ?? undefined;
 }
 
-/** Of all shards that have been formed and not been taken away, in order. */
+/** Returns the records of all formed shards that have not been removed, in order. */
 export function readRecords(files: ClusterFiles): readonly BootstrapRecord[] {
   return readShardRecords(files, '').formed;
 }
@@ -37,12 +37,12 @@ export function readShardRecords(files: ClusterFiles, adoptClusterId: string): S
   };
 }
 
-/** What is marked stays so: the name of a shard is never given out again. */
+/** Marks are permanent, so the name of a shard is never reused. */
 export function markShard(files: ClusterFiles, shard: string, mark: ShardMark): void {
   createFile(files.mark(shard, mark), '');
 }
 
-/** Members that have a data folder, whoever wants them. */
+/** Returns the members that have a data folder, whether or not the manifest requests them. */
 export function existingMembers(files: ClusterFiles, cluster: string): readonly Member[] {
   return namesIn(files).flatMap((name): readonly Member[] => {
     const member = parseMemberName(name);
@@ -52,7 +52,7 @@ export function existingMembers(files: ClusterFiles, cluster: string): readonly 
   });
 }
 
-/** Names of the shards of which there are disks that belonged to one. */
+/** Returns the names of the shards for which a formed member's disk exists. */
 function heldShards(files: ClusterFiles): readonly string[] {
   const shards = namesIn(files).flatMap((name) => {
     const member = parseMemberName(name);
@@ -62,7 +62,7 @@ function heldShards(files: ClusterFiles): readonly string[] {
   return [...new Set(shards)];
 }
 
-/** Did the disk of the member ever belong to a shard? A node keeps the record of its shard under this name. */
+/** True if the member's disk ever belonged to a shard. A node stores its bootstrap record under this file name. */
 export function wasFormed(files: ClusterFiles, member: string): boolean {
   return existsSync(join(files.member(member).data, 'bootstrap.json'));
 }
@@ -71,5 +71,5 @@ function namesIn({ root }: ClusterFiles): readonly string[] {
   return existsSync(root) ? readdirSync(root).toSorted() : [];
 }
 
-/** As `files.identity` names the folder. */
+/** The prefix of a shard's folder name, as in `files.identity`. */
 const SHARD = 'shard-';

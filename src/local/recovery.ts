@@ -1,6 +1,6 @@
 /**
- * Shards of a local cluster that lost their majority: says what a person can do, and carries out the order, which
- * lies in a file, so that it can be given while the cluster runs and before it is started again.
+ * Handles local shards that lost their majority: reports the administrator's options and carries out a recovery
+ * request. The request is stored in a file, so it can be made while the cluster is running or stopped.
  */
 import { rmSync } from 'node:fs';
 import { andMore } from '#api/truncated-list.ts';
@@ -11,11 +11,12 @@ import type { ShardView } from '#operator/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
 import { hasDisk } from './processes.ts';
 
-/** So long members may take to come back before a loss is told. */
+/** How long members may take to return before a lost majority is reported. */
 const TOLD_AFTER_MS = 10_000;
 
 /**
- * Has whoever runs the cluster, now or next, go on with who is left of a shard. False: there is no such cluster.
+ * Requests that a shard continue with its surviving member. The process that runs the cluster, now or next, carries it
+ * out. Returns false if the cluster does not exist.
  * @param argument as in `planRecovery`
  */
 export function orderRecovery(directory: string, cluster: string, argument: string): boolean {
@@ -25,7 +26,10 @@ export function orderRecovery(directory: string, cluster: string, argument: stri
   return true;
 }
 
-/** What can be done for a shard without a majority, behind its name; null when it has one. */
+/**
+ * Describes the options for a shard without a majority, as text that follows its name. Returns null if it has a
+ * majority.
+ */
 export function describeLoss(
   cluster: string,
   files: ClusterFiles,
@@ -63,14 +67,14 @@ export interface RecoveryOptions {
 
 export class Recovery {
   readonly #options: RecoveryOptions;
-  /** By shard: since when it has no majority, and what was last reported about that. */
+  /** For each shard without a majority: when the wait started, and the last reported message. */
   readonly #lost = new Map<string, { readonly sinceMs: number; readonly reported: string }>();
 
   constructor(options: RecoveryOptions) {
     this.#options = options;
   }
 
-  /** @param before who owned what at an earlier look */
+  /** @param before the slots that each shard owned in an earlier reconcile. */
   async advance(
     shards: readonly ShardView[],
     before: readonly { readonly name: string; readonly slots: readonly string[] }[],
@@ -85,16 +89,16 @@ export class Recovery {
     if ('member' in plan) {
       try {
         await this.#options.client(plan.member).recover({ ...plan.request, orderedMs: Date.now() });
-        tell(`${plan.member} goes on alone, and others will join it`);
+        tell(`${plan.member} continues alone, and the other members will rejoin it`);
       } catch (error) {
-        // whoever did not answer is asked again
+        // If the member did not respond, the next reconcile retries.
         if (!(error instanceof NodeClientError)) throw error;
         if (!isRefusedForGood(error)) return;
         refused = error.message;
       }
     }
     rmSync(files.recovery, { force: true });
-    if (refused !== '') tell(`the order to go on with ${argument} is refused: ${refused}`);
+    if (refused !== '') tell(`recovery of ${argument} was refused: ${refused}`);
   }
 
   #watch(shard: ShardView): void {

@@ -1,4 +1,4 @@
-/** A cluster whose manifest asks for other shards and replicas: at its next start, or while a client counts. */
+/** Tests changing the number of shards and replicas, at the next start or while a client increments counters. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -52,7 +52,7 @@ async function start(
   return shop;
 }
 
-/** Counts until it is told to stop: what was acknowledged of each counter. */
+/** Increments counters until stopped, and records the acknowledged increments of each. */
 function count(port: number) {
   const client = new Cluster([{ host: '127.0.0.1', port }], {
     clusterRetryStrategy: () => 50,
@@ -73,7 +73,7 @@ function count(port: number) {
   return { client, acknowledged, stop: () => (over.abort(), counting) };
 }
 
-/** Runs the command line on a file, which is saved as editors do it. */
+/** Runs the CLI on a manifest file, which `save` replaces atomically, as editors do. */
 function run(text: string, basePort: number) {
   const file = join(directory, 'shop.json');
   writeFileSync(file, text);
@@ -101,7 +101,7 @@ function run(text: string, basePort: number) {
   };
 }
 
-/** They notice that who started them is gone. */
+/** Waits until the members have exited after their parent process was killed. */
 async function membersEnded(): Promise<void> {
   const { ports } = readJson(clusterFiles(directory, 'shop').state) as ClusterState;
   for (const port of portsOf(Object.values(ports))) {
@@ -109,7 +109,7 @@ async function membersEnded(): Promise<void> {
   }
 }
 
-test('a shard that is added at the next start takes half of the bytes, not of the slots', {
+test('a shard that is added at the next start gets half of the bytes, not half of the slots', {
   timeout: 120_000,
 }, async () => {
   const [{ client: basePort }] = await choosePorts(['data', 'data'], 0);
@@ -117,7 +117,7 @@ test('a shard that is added at the next start takes half of the bytes, not of th
   const first = await start(named(1), basePort);
   const client = new Redis(first.endpoints[0].port);
   cleanUp.push(() => client.disconnect());
-  // all in the first quarter of the slots
+  // All keys are in the first quarter of the slots.
   for (let i = 0, left = 200; left > 0; i++) {
     const key = Buffer.from(`key:${i}`);
     if (slotOfKey(key, 0, key.length) >= SLOT_COUNT / 4) continue;
@@ -137,7 +137,9 @@ test('a shard that is added at the next start takes half of the bytes, not of th
   await second.stop();
 });
 
-test('shards and replicas come and go, and no count is lost', { timeout: 300_000 }, async () => {
+test('adding and removing shards and replicas loses no acknowledged increment', {
+  timeout: 300_000,
+}, async () => {
   const [{ client: basePort }] = await choosePorts(['data', 'data', 'data'], 0);
   const local = run(manifest(1, 0), basePort);
   await local.says('Running until');
@@ -158,7 +160,7 @@ test('shards and replicas come and go, and no count is lost', { timeout: 300_000
   expect(shop.endpoints).toHaveLength(3);
   expect((await shop.statusOf('shop-0003-001')).slots).not.toEqual([]);
 
-  // Taken back before the look that could find a shard empty: 0002 stays.
+  // The scale-in is reverted before any reconcile can find a shard empty, so 0002 stays.
   moving = Promise.withResolvers();
   await shop.follow(defined(manifest(1, 0)));
   await moving.promise;
@@ -182,7 +184,7 @@ test('shards and replicas come and go, and no count is lost', { timeout: 300_000
   await counter.stop();
   for (let i = 0; i < COUNTERS; i++) {
     const value = Number(await counter.client.get(`counter:${i}`));
-    // what was never answered may have been counted, too
+    // Increments without a reply may also have been applied.
     expect(value, `counter:${i}`).toBeGreaterThanOrEqual(counter.acknowledged[i]);
   }
   expect(Math.min(...counter.acknowledged)).toBeGreaterThan(0);

@@ -1,7 +1,6 @@
 /**
- * The Snapshots in manifests of local mode: each is one backup of a cluster that runs here, made when that is ready.
- * Its place remembers it: where there is one of this name already, it stays as it is. The claim of a volume is a
- * folder.
+ * Handles Snapshot manifests in local mode. Each is one backup of a local cluster, taken when the cluster is ready. If
+ * the backup location already has a backup with that name, it is kept unchanged. A volume claim maps to a folder.
  */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
@@ -19,16 +18,16 @@ import { BACKUP_MAIN, EXIT_WITH_PARENT } from './programs.ts';
 export interface SnapshotDefinition {
   readonly name: string;
   readonly backups: BackupPlace;
-  /** The keys of a bucket; none: those in our own environment count. */
+  /** The bucket's credentials. If empty, those in this process's environment apply. */
   readonly keys: Readonly<Record<string, string>>;
-  /** Content of files; '' for none. */
+  /** File contents; '' for none. */
   readonly encryptionKey: string;
   readonly storeCa: string;
-  /** Fields that are set and do nothing here. */
+  /** Fields that are set but have no effect in local mode. */
   readonly inactive: readonly string[];
 }
 
-/** Those of a cluster, in their order. */
+/** Returns the Snapshots of a cluster, in order. */
 export function defineSnapshots(
   cluster: string,
   manifests: Manifests,
@@ -39,11 +38,11 @@ export function defineSnapshots(
     .map((snapshot) => define(snapshot, manifests, problems));
 }
 
-/** What is wrong with Snapshots whatever the clusters are. */
+/** Returns the problems of Snapshots that do not depend on a cluster's definition. */
 export function snapshotProblems({ snapshots, clusters }: Manifests): string[] {
   return [...snapshots.values()].flatMap(({ metadata, spec }) => {
     const what = `Snapshot/${metadata.name}`;
-    if (spec.copyOf !== '') return [`${what}: spec.copyOf: copies are not made in local mode`];
+    if (spec.copyOf !== '') return [`${what}: spec.copyOf: local mode does not support copies`];
     const isThere = clusters.has(spec.clusterName);
     return isThere
       ? []
@@ -60,7 +59,7 @@ function define(
   const ofCluster = clusters.get(spec.clusterName)?.spec.backups ?? spec.backups;
   const backups = isPlace(spec.backups) ? spec.backups : ofCluster;
   if (!isPlace(backups))
-    problem('neither it nor its cluster says in spec.backups where it will lie');
+    problem('no backup location: set spec.backups on the Snapshot or the MemoryCluster');
   const valueOf = (secretName: string, key: string): string => {
     if (secretName === '') return '';
     const value = secrets.get(secretName)?.data.get(key);
@@ -93,10 +92,10 @@ function define(
   };
 }
 
-/** The last word of its courier. */
+/** The final report of a backup job. */
 export type SnapshotEnd = Extract<Report, { type: 'backup' | 'failed' }>;
 
-/** Makes it, unless there is one of this name. */
+/** Takes the backup unless one with this name exists. */
 export async function makeSnapshot(
   snapshot: SnapshotDefinition,
   source: BackupSource,
@@ -120,7 +119,11 @@ export async function makeSnapshot(
     env: { ...process.env, ...snapshot.keys },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  let end: SnapshotEnd = { type: 'failed', code: 'Failed', message: 'its process was ended' };
+  let end: SnapshotEnd = {
+    type: 'failed',
+    code: 'Failed',
+    message: 'the backup job exited without a result',
+  };
   for await (const line of createInterface({ input: child.stdout })) {
     const report = JSON.parse(line) as Report;
     if (report.type === 'backup' || report.type === 'failed') end = report;

@@ -29,7 +29,7 @@ test('ports and cluster id are kept between runs', async () => {
   expect(await loadState(files, members(1), anywhere)).toEqual(first);
 });
 
-test('another base port or another number of members gets other ports, the cluster id stays', async () => {
+test('a different base port or member count changes the ports but keeps the cluster id', async () => {
   const files = clusterFiles(directory, 'shop');
   const first = await loadState(files, members(1), anywhere);
   saveState(files, first);
@@ -41,7 +41,7 @@ test('another base port or another number of members gets other ports, the clust
   expect(names.map((name) => moved.ports[name].client)).toEqual([base, base + 1, base + 2]);
 });
 
-test('a kept client port that somebody else has taken is an error, not another port', async () => {
+test('a stored client port that is in use is an error and is not reassigned', async () => {
   const files = clusterFiles(directory, 'shop');
   const first = await loadState(files, members(0), anywhere);
   saveState(files, first);
@@ -77,7 +77,7 @@ test('ports of the released layout, far above the base port, are kept', async ()
   for (const basePort of [null, 0, client]) {
     const state = await loadState(files, members(0), { ...anywhere, basePort });
     expect(state).toMatchObject({ clusterId: 'c', ports, settings: { revision: 3, users: [] } });
-    // and with one more, which that release did not have
+    // A Sentinel port is added, which that release did not have.
     expect(state.ports['shop-0001-001'].sentinel).toBeGreaterThan(client + 4000);
   }
 });
@@ -90,7 +90,7 @@ test('a cluster that grows keeps its base port', async () => {
   expect(grown.ports['shop-0001-001'].client).toBe(first.ports['shop-0001-001'].client);
 });
 
-test('of two clusters side by side the second comes after the first, and goes with it', async () => {
+test('a second cluster gets ports after the first one, and keeps or moves them as requested', async () => {
   const [shop, other] = ['shop', 'other'].map((name) => clusterFiles(directory, name));
   const first = await loadState(shop, members(0), anywhere);
   const beside = Object.values(first.ports);
@@ -103,13 +103,13 @@ test('of two clusters side by side the second comes after the first, and goes wi
   expect(await loadState(other, members(0), { ...wish, basePort: next })).toEqual(second);
   const moved = await loadState(other, members(0), { ...wish, basePort: next + 100 });
   expect(moved.ports['shop-0001-001'].client).toBe(next + 100);
-  // one that had the same ports when it ran alone
+  // This cluster had the same ports as the first one when it ran alone.
   saveState(other, first);
   const clear = portsOf(Object.values((await loadState(other, members(0), wish)).ports));
   expect(clear.filter((port) => portsOf(beside).includes(port))).toEqual([]);
 });
 
-test('an identity is decided by whoever creates the file first', () => {
+test('the first writer of a bootstrap record wins', () => {
   const path = clusterFiles(directory, 'shop').identity('0001');
   expect(createFile(path, '{"first":true}')).toBe(true);
   expect(createFile(path, '{"second":true}')).toBe(false);

@@ -1,7 +1,7 @@
 /**
- * An API server for tests of this room: objects in memory, resourceVersions, list, watch with bookmarks,
- * create, merge patch, a simple apply, delete; and faults on request. Plain HTTP on loopback. Not a
- * model of Kubernetes: what depends on its real behaviour is tested end to end.
+ * An in-memory Kubernetes API server for unit tests, on plain HTTP over loopback. It supports resourceVersions, list,
+ * watch with bookmarks, create, merge patch, a simple apply, delete and fault injection. It is not a model of
+ * Kubernetes: behavior that depends on the real server is tested end to end.
  */
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -19,7 +19,7 @@ export interface SeenRequest {
   readonly body: unknown;
 }
 
-/** What a fault does with a request that it was asked about; null: answer as usual. */
+/** Intercepts a request. Returns 'handled' to suppress the normal response, or null to allow it. */
 export type Fault = (request: SeenRequest, response: ServerResponse) => 'handled' | null;
 
 interface Watcher {
@@ -36,7 +36,7 @@ export class FakeApiServer {
   readonly #watchers = new Set<Watcher>();
   readonly #server: Server;
   #version = 100;
-  /** Watches from before this version are answered 410. */
+  /** Watches that start before this version get a 410. */
   #compactedTo = 0;
 
   constructor() {
@@ -65,7 +65,7 @@ export class FakeApiServer {
     return config;
   }
 
-  /** How many watches are open. */
+  /** The number of open watches. */
   get watches(): number {
     return this.#watchers.size;
   }
@@ -74,7 +74,7 @@ export class FakeApiServer {
     return this.#objects.get(path);
   }
 
-  /** Stores an object as someone else would, and tells the watches. */
+  /** Stores an object as another client would, and notifies the watches. */
   put(collection: string, object: KubeObject, told = true): KubeObject {
     const path = `${collection}/${object.metadata.name}`;
     const before = this.#objects.get(path);
@@ -109,7 +109,7 @@ export class FakeApiServer {
     });
   }
 
-  /** Forgets the events so far: whoever watches from before is told 410. */
+  /** Discards the event history, so that watches from an earlier version get a 410. */
   compact(): void {
     this.#compactedTo = this.#version;
     this.#history.length = 0;
@@ -181,7 +181,7 @@ export class FakeApiServer {
         const items = [...this.#objects]
           .filter(([key]) => key.slice(0, key.lastIndexOf('/')) === path)
           .map(([, item]) => item);
-        // A collection's last part is plural; a missing object is told by the names used in tests.
+        // Collection names are plural. Tests use object names that do not end in "s".
         if (!path.endsWith('s')) return fail(response, 404, 'NotFound');
         return reply(response, 200, {
           kind: 'List',

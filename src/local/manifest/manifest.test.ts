@@ -32,7 +32,7 @@ metadata: {name: app-user-password}
 stringData: {password: correct-horse-battery}
 `;
 
-/** The problems of a manifest text, as they are printed. */
+/** Returns the problems of a manifest text, as they are printed. */
 function problems(content: string | Uint8Array): readonly string[] {
   try {
     defineClusters(parseManifests('shop.yaml', content));
@@ -43,7 +43,7 @@ function problems(content: string | Uint8Array): readonly string[] {
   }
 }
 
-test('a cluster comes with its users; only digests of passwords leave the Secret', () => {
+test('a cluster includes its users, with password digests instead of passwords', () => {
   const [shop] = defineClusters(parseManifests('shop.yaml', CLUSTER));
   expect(shop.name).toBe('shop');
   expect(shop.spec.numShards).toBe(1);
@@ -85,7 +85,7 @@ test('data of a Secret is base64', () => {
   ]);
 });
 
-/** What a shell or an editor made of the file. */
+/** The same manifest as different shells and editors save it. */
 const SAVED: Readonly<Record<string, Uint8Array>> = {
   'UTF-8 with a mark': Buffer.from(`\uFEFF${CLUSTER}`),
   'UTF-16 with a mark, by PowerShell': Buffer.from(`\uFEFF${CLUSTER}`, 'utf16le'),
@@ -95,7 +95,7 @@ const SAVED: Readonly<Record<string, Uint8Array>> = {
   'comments behind ---': Buffer.from(CLUSTER.replaceAll('---', '--- # next')),
 };
 
-test.each(Object.keys(SAVED))('a manifest saved as %s is read as it is', (how) => {
+test.each(Object.keys(SAVED))('a manifest saved as %s is read correctly', (how) => {
   const plain = defineClusters(parseManifests('a', CLUSTER));
   expect(defineClusters(parseManifests('b', SAVED[how]))).toEqual(plain);
 });
@@ -116,24 +116,27 @@ test.each([
     Buffer.concat([Buffer.from('\uFEFFkind: x', 'utf16le'), Buffer.from('x')]),
     ['shop.yaml:1: not UTF-16LE: save the file as UTF-8'],
   ],
-])('%s is named with its line, and no letter is guessed', (_what, bytes, expected) => {
-  expect(problems(bytes)).toEqual(expected);
-});
+])(
+  '%s is reported with its line instead of being decoded by guessing',
+  (_what, bytes, expected) => {
+    expect(problems(bytes)).toEqual(expected);
+  },
+);
 
 test.each([
   ['```yaml', 1, `\`\`\`yaml${CLUSTER}`, 'is Markdown'],
   ['a no-break space', 5, CLUSTER.replace('spec: {acl', 'spec:\u00a0{acl'), 'special space'],
   ['“quotes”', 16, CLUSTER.replace('"on ~* +@all"', '“on”: ~*'), 'typographic quotes'],
-])('%s that was copied along is named first', (_what, line, content, expected) => {
+])('a pasted %s is reported first', (_what, line, content, expected) => {
   expect(problems(content)[0]).toMatch(new RegExp(`^shop\\.yaml:${line}: the line .*${expected}`));
 });
 
-test('the same letters in a value are nobody’s mistake', () => {
+test('lookalike characters inside a value are accepted', () => {
   const text = CLUSTER.replace('correct-horse-battery', '“correct”\u00a0horse-battery');
   expect(problems(text)).toEqual([]);
 });
 
-test('scalars are what kubectl takes them for', () => {
+test('scalars are parsed as kubectl parses them', () => {
   const spec = '{tlsEnabled: no, numShards: 0x2, numReplicasPerShard: 01, port: 0o14353}';
   const [shop] = defineClusters(
     parseManifests('x', CLUSTER.replace('{aclName: my-app-acl}', spec)),
@@ -158,7 +161,7 @@ test('a number or a boolean where a string belongs is shown as it was typed', ()
   );
 });
 
-test('anchors, merges and base64 over several lines are read; a key that stands twice is not', () => {
+test('anchors, merges and multi-line base64 are accepted, and a duplicate key is rejected', () => {
   const encoded = Buffer.from('correct-horse-battery').toString('base64');
   const folded = `data: {<<: &d {password: "${encoded.slice(0, 8)}\\n${encoded.slice(8)}"}}`;
   const text = CLUSTER.replace('stringData: {password: correct-horse-battery}', folded);
@@ -170,7 +173,7 @@ test('anchors, merges and base64 over several lines are read; a key that stands 
   ]);
 });
 
-test('stringData wins over data, and a line end that came with a password is told', () => {
+test('stringData overrides data, and a trailing newline in a password is reported', () => {
   const both = 'data: {password: b3RoZXI=}\nstringData: {password: "correct-horse-battery\\n"}';
   const text = CLUSTER.replace('stringData: {password: correct-horse-battery}', both);
   const [shop] = defineClusters(parseManifests('x', text));
@@ -179,7 +182,7 @@ test('stringData wins over data, and a line end that came with a password is tol
   ]);
 });
 
-test('a folder stands for the manifests in it', () => {
+test('a folder loads the manifests in it', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-manifests-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [cluster, ...others] = CLUSTER.split('\n---\n');
@@ -194,7 +197,7 @@ test('a folder stands for the manifests in it', () => {
   ]);
 });
 
-test('a password in an access string is refused and not repeated', () => {
+test('a password in an access string is refused and not printed', () => {
   const [problem] = problems(CLUSTER.replace('on ~* +@all', 'on >correct-horse ~* +@all'));
   expect(problem).toMatch(/^shop\.yaml:16: .*\[U2 NoSecrets\]$/);
   expect(problem).not.toContain('horse');
@@ -210,7 +213,7 @@ test('open-access lets everyone do everything', () => {
   expect(shop.users).toMatchObject([{ name: 'default', on: true, noPassword: true }]);
 });
 
-test('the key of encryption at rest is taken from its Secret, and never repeated in an error', () => {
+test('the encryption key comes from its Secret and never appears in an error', () => {
   const encrypted = (key: string, name = 'disk-key'): string =>
     [
       'apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}',
@@ -227,7 +230,7 @@ test('the key of encryption at rest is taken from its Secret, and never repeated
   expect(wrong).not.toContain('abab');
 });
 
-test('a Snapshot has the place of its cluster or its own, with keys out of its Secrets', () => {
+test("a Snapshot uses its own backup location or its cluster's, with credentials from Secrets", () => {
   const withSnapshot = (spec: string): string =>
     [
       'apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}',
@@ -292,7 +295,7 @@ test.each([
   expect(found.join('\n')).toMatch(expected);
 });
 
-test('an object that is defined twice is an error that names both places', () => {
+test('the error for an object that is defined twice names both definitions', () => {
   expect(problems(`${CLUSTER}---${CLUSTER.split('---')[0]}`)).toContain(
     'shop.yaml:26: MemoryCluster/shop is defined already in shop.yaml:2',
   );
@@ -302,7 +305,7 @@ test('a file that does not exist is an error that names it', () => {
   expect(() => loadManifests(['/no/such.yaml'])).toThrow('/no/such.yaml');
 });
 
-test('manifests without a cluster start nothing', () => {
+test('manifests without a cluster are an error', () => {
   expect(problems(CLUSTER.split('---').slice(1).join('---'))).toEqual([
     'the manifests define no MemoryCluster',
   ]);

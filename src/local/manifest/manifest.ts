@@ -1,7 +1,7 @@
 /**
- * Manifest files for local mode: the same YAML that `kubectl apply` takes, judged by the same schema and
- * rules as the API server and the operator use. Kinds that local mode has no use for are an error, not
- * silently skipped: whoever wrote them expects something of them.
+ * Loads manifest files for local mode. They are the same YAML that `kubectl apply` accepts, validated with the same
+ * schema and rules as the API server and the operator use. An unsupported kind is an error instead of being skipped,
+ * because its author expects it to have an effect.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,11 +20,11 @@ import { oddLines } from './lookalike-characters.ts';
 
 export interface Secret {
   readonly name: string;
-  /** Decoded. */
+  /** The decoded values. */
   readonly data: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Everything that was read, by name. One namespace: local mode has no other. */
+/** All loaded objects, by name. Local mode has only one namespace. */
 export interface Manifests {
   readonly clusters: ReadonlyMap<string, MemoryCluster>;
   readonly users: ReadonlyMap<string, User>;
@@ -33,7 +33,7 @@ export interface Manifests {
   readonly secrets: ReadonlyMap<string, Secret>;
 }
 
-/** All that is wrong with the manifests, one line each. */
+/** All problems in the manifests, one line each. */
 export class ManifestError extends Error {
   override readonly name = 'ManifestError';
   readonly code = 'MANIFEST_INVALID';
@@ -45,20 +45,20 @@ export class ManifestError extends Error {
   }
 }
 
-/** Where an object was read. */
+/** The file and document that an object came from. */
 interface Source {
   readonly file: string;
   readonly document: ManifestDocument;
-  /** Of an item of a List: its place in the document. */
+  /** For an item of a List, its path in the document. */
   readonly prefix: string;
 }
 
-/** Reads and judges the files. Throws {@link ManifestError} with everything wrong in any of them. */
+/** Reads and validates the files. Throws a {@link ManifestError} with the problems of all files. */
 export function loadManifests(paths: readonly string[]): Manifests {
   return judgeManifests(readManifestFiles(paths));
 }
 
-/** What is in a file, or why it cannot be read. */
+/** The content of a file, or the reason why it cannot be read. */
 export type ManifestFile =
   | { readonly file: string; readonly bytes: Uint8Array }
   | { readonly problem: string };
@@ -74,7 +74,7 @@ export function readManifestFiles(paths: readonly string[]): readonly ManifestFi
   });
 }
 
-/** As {@link loadManifests}, of files that were read. */
+/** Like {@link loadManifests}, for files that were already read. */
 export function judgeManifests(files: readonly ManifestFile[]): Manifests {
   const collector = new Collector();
   for (const read of files) {
@@ -95,15 +95,15 @@ function failureAt(path: string, error: unknown): string {
   return `${path}: ${error instanceof Error ? error.message : String(error)}`;
 }
 
-/** Of a folder its manifests, as for `kubectl apply -f`. */
+/** Expands a folder to its manifest files, as `kubectl apply -f` does. */
 function filesAt(path: string): string[] {
   if (!statSync(path).isDirectory()) return [path];
-  // `.#name` is the lock that Emacs keeps beside a file while it is edited
+  // `.#name` is the lock file that Emacs creates while a file is edited.
   const names = readdirSync(path).filter((name) => /^(?!\.#).*\.(?:json|ya?ml)$/.test(name));
   return names.sort().map((name) => join(path, name));
 }
 
-/** As {@link loadManifests}, of one text; `file` is what errors call it. */
+/** Like {@link loadManifests}, for one text. `file` is its name in error messages. */
 export function parseManifests(file: string, content: string | Uint8Array): Manifests {
   const collector = new Collector();
   const bytes = typeof content === 'string' ? new TextEncoder().encode(content) : content;
@@ -131,7 +131,7 @@ function readDocuments(file: string, bytes: Uint8Array, collector: Collector): v
 
 class Collector {
   readonly #problems: string[] = [];
-  /** Where an object was defined. */
+  /** The file and line at which each object was defined. */
   readonly #seen = new Map<string, string>();
   readonly #clusters = new Map<string, MemoryCluster>();
   readonly #users = new Map<string, User>();
@@ -143,7 +143,7 @@ class Collector {
     this.#problems.push(text);
   }
 
-  /** Puts likely causes before the problems from the `at`th on. */
+  /** Inserts likely causes before the problem at index `at`. */
   explain(at: number, causes: readonly string[]): void {
     this.#problems.splice(at, 0, ...causes);
   }
@@ -180,11 +180,11 @@ class Collector {
     const report = (field: string, text: string): void => {
       this.problem(`${placeOf(source, field)}: ${what}: ${text}`);
     };
-    // the claim of a volume for backups is a folder here
+    // In local mode, a volume claim for backups is just a folder.
     if (kind === 'PersistentVolumeClaim' && apiVersion === 'v1') return;
     if (kind === 'Secret' && apiVersion === 'v1') this.#addSecret(name, value, report);
     else if (apiVersion === API_VERSION && isKind(kind)) this.#addOurs(kind, value, source, report);
-    else report('', `local mode does not know ${kind} of ${String(apiVersion)}`);
+    else report('', `local mode does not support ${kind} of ${String(apiVersion)}`);
   }
 
   #addOurs(
@@ -224,7 +224,7 @@ class Collector {
       }
       for (const [key, text] of Object.entries(entries)) {
         const path = `${field}.${key}`;
-        // the value may be a password: it is not repeated
+        // The value may be a password, so it is not printed.
         if (typeof text !== 'string') {
           report(path, `${path} must be a string: write it in quotes [type]`);
         } else if (encoding === 'base64' && !isBase64(text)) {
@@ -249,20 +249,20 @@ class Collector {
   }
 }
 
-/** Tells about a field of an object. */
+/** Reports a problem with a field of an object. */
 type Report = (field: string, text: string) => void;
 
-/** The file and line of a field of the object that was read there. */
+/** Returns the file and line of a field of the object. */
 function placeOf({ file, document, prefix }: Source, field: string): string {
   return `${file}:${document.lineOf(prefix + field)}`;
 }
 
-/** The scalar of a field as it was typed: 7.0, which as a number is 7. */
+/** Returns a field's scalar as it was typed, such as `7.0` for the number 7. */
 function typedAt({ document, prefix }: Source, field: string): string | null {
   return document.typed(prefix + field);
 }
 
-/** Was a string meant that YAML takes for something else, such as 7.2 or yes? */
+/** True if a string was expected but YAML parsed the value as another type, such as 7.2 or yes. */
 function isUnquoted(found: unknown, message: string): boolean {
   return (
     message === 'must be a string' && (typeof found === 'number' || typeof found === 'boolean')

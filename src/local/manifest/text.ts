@@ -1,19 +1,18 @@
 /**
- * The bytes of a manifest file to its text, as kubectl reads them: UTF-8, or UTF-16 with its mark, which is what
- * PowerShell's `>` writes. Any other encoding would put wrong letters into names and passwords, so it is an error
- * with its line.
+ * Decodes a manifest file as kubectl does: as UTF-8, or as UTF-16 with a byte order mark, which PowerShell's `>`
+ * writes. Any other encoding would corrupt names and passwords, so it is an error with a line number.
  */
 import { isUtf8 } from 'node:buffer';
 
 export type ManifestText =
   | { readonly text: string }
-  /** The line may hold a password: it is not shown. */
+  /** The line's content is not shown, because it may contain a password. */
   | { readonly problem: string; readonly line: number };
 
 const LF = 0x0a;
 const CR = 0x0d;
 
-/** Lines end with LF alone in the result. */
+/** Decodes the file and normalizes line endings to LF. */
 export function manifestText(bytes: Uint8Array): ManifestText {
   const encoding = encodingOf(bytes);
   let text: string;
@@ -29,7 +28,7 @@ export function manifestText(bytes: Uint8Array): ManifestText {
   return { problem: 'a NUL byte: save the file as UTF-8, not as UTF-16 or UTF-32', line };
 }
 
-/** By the mark at the start. */
+/** Detects the encoding from the byte order mark. */
 function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   if (first === 0xfe && second === 0xff) return 'utf-16be';

@@ -1,4 +1,4 @@
-/** Manifests as editors save them, look by look. */
+/** Tests the manifest watcher, one poll at a time, with files saved as editors save them. */
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function watching(path: string): ManifestWatch {
   return new ManifestWatch([path], defineClusters(loadManifests([path])));
 }
 
-/** The shards, or the problems, that three looks tell of. */
+/** Returns the shard counts or problems that three polls report. */
 function news(watch: ManifestWatch): readonly (number | string)[] {
   const told = [watch.look(), watch.look(), watch.look()].filter((saved) => saved !== null);
   return told.map((saved) =>
@@ -33,7 +33,7 @@ function news(watch: ManifestWatch): readonly (number | string)[] {
   );
 }
 
-test('each file that is renamed over it is told once, and a comment is no news', () => {
+test('each atomic replacement is reported once, and a new comment is not reported', () => {
   const watch = watching(file);
   for (const numShards of [3, 2]) {
     writeFileSync(`${file}~`, manifest(numShards));
@@ -44,7 +44,7 @@ test('each file that is renamed over it is told once, and a comment is no news',
   expect(news(watch)).toEqual([]);
 });
 
-test('a file that is being written does not count, though its beginning is valid', () => {
+test('a partially written file is ignored, even if its start is valid', () => {
   const watch = watching(file);
   writeFileSync(file, manifest(12).slice(0, -2));
   expect(watch.look()).toBeNull();
@@ -57,7 +57,7 @@ test.for([
   ['empty', '', 'define no MemoryCluster'],
   ['cut off', HEAD.slice(0, -4), 'shop.yaml:3'],
   ['invalid', manifest(0), 'spec.numShards must be at least 1'],
-] as const)('a file that is %s is told once, and again when it is mended', ([, text, words]) => {
+] as const)('a file that is %s is reported once, and again when it is fixed', ([, text, words]) => {
   const watch = watching(file);
   if (text === null) rmSync(file);
   else writeFileSync(file, text);
@@ -66,7 +66,7 @@ test.for([
   expect(news(watch)).toEqual([2]);
 });
 
-test('in a folder new files count, and the lock of an editor does not', () => {
+test("new files in a folder are loaded, and an editor's lock file is ignored", () => {
   const watch = watching(folder);
   symlinkSync('somebody@somewhere.1', join(folder, '.#shop.yaml'));
   rmSync(file);
@@ -74,7 +74,7 @@ test('in a folder new files count, and the lock of an editor does not', () => {
   expect(news(watch)).toEqual([3]);
 });
 
-test('what can be read only once is not watched', () => {
+test('standard input is not watched', () => {
   expect(canWatch([file, folder])).toBe(true);
   expect(canWatch([file, '-'])).toBe(false);
 });

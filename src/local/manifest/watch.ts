@@ -1,8 +1,9 @@
 /**
- * Notices that manifests were saved. Their bytes are read again and again: unlike events of the file system that also
- * sees renames over a file, links that lead elsewhere, and folders that are shared with a container.
+ * Detects changes to manifest files by polling their content. Unlike file system events, polling also detects renames
+ * over a file, retargeted links, and changes in folders that are shared with a container.
  *
- * Invariant: only what two looks in a row have found is judged, and once. A file that is being written is not.
+ * Invariant: content is validated only after two consecutive polls return it, and only once. A file that is still being
+ * written is therefore ignored.
  */
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -27,13 +28,13 @@ export class ManifestWatch {
   #isJudged = false;
   #told: Saved;
 
-  /** @param definitions what the files said when they were first read; they may have changed since */
+  /** @param definitions the definitions from the first read. The files may have changed since. */
   constructor(paths: readonly string[], definitions: readonly ClusterDefinition[]) {
     this.#paths = paths;
     this.#told = { definitions };
   }
 
-  /** What they say now; null when that is no news. */
+  /** Polls the files. Returns their new definitions or problems, or null if there is nothing new. */
   look(): Saved | null {
     const files = readManifestFiles(this.#paths);
     if (!isDeepStrictEqual(files, this.#seen)) {

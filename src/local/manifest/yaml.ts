@@ -1,14 +1,14 @@
 /**
- * YAML as kubectl reads it (YAML 1.1 where it matters): `yes` and `off` are booleans, `0644` is octal, `<<` merges.
- * A document knows on which line each of its fields stands and how it was typed, for errors.
+ * Parses YAML as kubectl does (YAML 1.1 where it matters): `yes` and `off` are booleans, `0644` is octal, and `<<`
+ * merges. For error messages, each document records the line and the source text of its fields.
  */
 import { isNode, isScalar, LineCounter, parseAllDocuments, type ScalarTag } from 'yaml';
 
 export interface ManifestDocument {
   readonly value: unknown;
-  /** Where the field (`spec.users[0].name`) stands, or else what it would be in; from 1. */
+  /** Returns the line, counted from 1, of a field such as `spec.users[0].name`, or of its nearest existing parent. */
   readonly lineOf: (field: string) => number;
-  /** The field's scalar as it was typed; null when it is none. */
+  /** Returns the source text of a scalar field; null if the field is not a scalar. */
   readonly typed: (field: string) => string | null;
 }
 
@@ -34,7 +34,7 @@ const INTEGER: ScalarTag = {
   },
 };
 
-/** The documents of `text`, whose lines end with LF; empty ones are left out. */
+/** Parses the documents of `text`, which must have LF line endings. Empty documents are skipped. */
 export function manifestDocuments(text: string): (ManifestDocument | YamlProblem)[] {
   const lineCounter = new LineCounter();
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line;
@@ -55,7 +55,7 @@ export function manifestDocuments(text: string): (ManifestDocument | YamlProblem
     try {
       value = document.toJS();
     } catch (error) {
-      // aliases of aliases of aliases
+      // For example, too many nested aliases.
       const problem = `not YAML: ${error instanceof Error ? error.message : String(error)}`;
       return [{ problem, line: lineAt(start) }];
     }
@@ -81,7 +81,7 @@ export function manifestDocuments(text: string): (ManifestDocument | YamlProblem
   });
 }
 
-/** `spec.users[0].name` as its four parts. */
+/** Splits a path such as `spec.users[0].name` into its parts. */
 function pathOf(field: string): string[] {
   return field.split(/[.[\]]+/).filter((part) => part !== '');
 }
