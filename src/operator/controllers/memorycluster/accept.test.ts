@@ -25,7 +25,7 @@ const REFUSED: readonly [string, object, string][] = [
     { transactionLog: { resources: memory('16Mi') } },
     'MemoryTooSmall',
   ],
-  ['an address that is none', { tls: { extraNames: ['10.0.0.256'] } }, 'NameInvalid'],
+  ['an invalid address', { tls: { extraNames: ['10.0.0.256'] } }, 'NameInvalid'],
   ['an invalid parameter', { parameters: { timeout: 'soon' } }, 'ParameterInvalid'],
   ['a window that is too short', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
 ];
@@ -108,7 +108,7 @@ test('maxmemory is raised only after the volumes have been expanded', () => {
   expect(reasonOf(before.status, 'StorageFits')).toBe('TooSmall');
   expect(before.status.conditions.find(({ type }) => type === 'Reconciling')).toMatchObject({
     reason: 'GrowingVolumes',
-    message: 'volumes are growing: shop-0001-l01-1',
+    message: 'volumes are being expanded: shop-0001-l01-1',
   });
   const claim = 'PersistentVolumeClaim/shop-0001-l01-1';
   const obstacles = [{ reason: 'Refused', object: claim, message: 'only dynamic ones' }] as const;

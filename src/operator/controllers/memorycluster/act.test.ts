@@ -97,8 +97,8 @@ const CANNOT_GROW = 'persistentvolumeclaims "shop-0001-001-1" is forbidden: only
 const BAD_PEER = 'NetworkPolicy.networking.k8s.io "shop" is invalid: spec.ingress[0].from[0]';
 
 test.each([
-  ['a claim that cannot grow', /persistentvolumeclaims/, 403, CANNOT_GROW],
-  ['a peer that is invalid', /networkpolicies/, 422, BAD_PEER],
+  ['a claim that cannot be expanded', /persistentvolumeclaims/, 403, CANNOT_GROW],
+  ['an invalid NetworkPolicy peer', /networkpolicies/, 422, BAD_PEER],
 ])('%s does not block role labels, and is reported', async (_, path, status, message) => {
   const observed = afterFailover({
     storage: { size: '2Gi' },

@@ -198,7 +198,10 @@ class Run implements Outcome {
         return;
       case 'create':
         await world.client.create(action.manifest, 'holdfast-operator');
-        world.log.info({ cluster: this.#key, name: action.manifest.metadata.name }, 'created');
+        world.log.info(
+          { cluster: this.#key, name: action.manifest.metadata.name },
+          'object created',
+        );
         this.progressed = true;
         return;
       case 'label-pod':
@@ -315,7 +318,7 @@ class Run implements Outcome {
   }
 
   #progress(member: string, what: string): void {
-    this.#tools.world.log.info({ cluster: this.#key, member, what }, 'membership');
+    this.#tools.world.log.info({ cluster: this.#key, member, what }, 'membership step');
     this.progressed = true;
   }
 
@@ -392,7 +395,7 @@ class Run implements Outcome {
     // With foreground deletion the StatefulSet exists until its pod has stopped, so the disruption budget still counts
     // the member.
     await gone('StatefulSet', member, action.uid, 'Foreground');
-    log.info({ cluster: this.#key, member }, 'removing');
+    log.info({ cluster: this.#key, member }, 'removing member');
   }
 
   async #divideSlots({
@@ -420,7 +423,7 @@ class Run implements Outcome {
       log.info({ cluster: this.#key, pod: action.pod }, 'restart delayed by a disruption budget');
       return;
     }
-    log.info({ cluster: this.#key, pod: action.pod, force: action.force }, 'restarting');
+    log.info({ cluster: this.#key, pod: action.pod, force: action.force }, 'restarting pod');
   }
 }
 

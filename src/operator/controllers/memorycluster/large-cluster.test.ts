@@ -14,7 +14,7 @@ function withAll(observed: Observed, change: (facts: MemberFacts) => MemberFacts
 }
 
 const STAGES: readonly [string, () => Observed][] = [
-  ['are not there', () => created({ spec })],
+  ['do not exist yet', () => created({ spec })],
   ['are being formed', () => running({ spec })],
   ['serve', () => serving({ spec })],
   ['do not answer', () => withAll(serving({ spec }), (facts) => ({ ...facts, status: null }))],
@@ -27,7 +27,7 @@ const STAGES: readonly [string, () => Observed][] = [
       }),
   ],
   [
-    'have other disks',
+    'have empty disks',
     () =>
       withAll(serving({ spec }), (facts) => {
         const empty = { memberId: 'new', formed: false, role: 'unformed', leader: '' } as const;

@@ -49,10 +49,10 @@ test('slot migration pauses only while a backup is capturing the shards', () => 
   const first = 'shop-0001-001';
   const moving = {
     goals: [[first, [{ shard: '0002', slots: [[8192, 9999]] }]]],
-    words: 'slots move to other shards',
+    words: 'slots are migrating between shards',
   };
   expect(told(uneven(0), [])).toEqual(moving);
-  const words = 'slots wait until the Snapshot monday has a copy of each shard';
+  const words = 'slot migration is paused until Snapshot monday has captured every shard';
   expect(told(uneven(0), [MAKING])).toEqual({ goals: [], words });
   expect(told(uneven(1808), [MAKING])).toEqual({ goals: [[first, []]], words });
   for (const other of [

@@ -143,7 +143,7 @@ test('an expired user-supplied certificate is reported in TLSReady', () => {
   expect(judged('2025-12-31T23:59:59.000Z')).toMatchObject({
     status: 'False',
     reason: 'Expired',
-    message: 'the certificate of the Secret ours has expired: it ended at 2025-12-31T23:59:59.000Z',
+    message: 'the certificate in Secret ours expired at 2025-12-31T23:59:59.000Z; renew it',
   });
 });
 
@@ -201,7 +201,7 @@ test('a user that a member rejects is reported with the unknown rule', () => {
   expect(condition(plan({ ...base, members }, NOW).status, 'ACLSynced')).toMatchObject({
     status: 'False',
     reason: 'UserRefused',
-    message: `${name} leaves out ${message}`,
+    message: `${name} rejected ${message}`,
   });
 });
 

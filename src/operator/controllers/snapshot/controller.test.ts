@@ -208,7 +208,7 @@ test('the status reports the error of the last attempt, however it ended', async
   };
   pod('pod-1', ended(137, 'OOMKilled', ''));
   await look();
-  expect(ready()).toBe('Retrying: it ended with OOMKilled, exit code 137');
+  expect(ready()).toBe('Retrying: container terminated with OOMKilled, exit code 137');
   pod('pod-2', ended(1, 'Error', JSON.stringify(words)));
   endJob('Failed');
   await look();

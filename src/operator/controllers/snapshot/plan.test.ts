@@ -124,9 +124,17 @@ test("the backup task contains the members' addresses and the backup location", 
 });
 
 test.each([
-  ['no cluster', { cluster: null }, 'ClusterNotFound: there is no cluster shop'],
-  ['one that sleeps', { cluster: { suspend: true } }, 'ClusterNotReady: the cluster shop is susp'],
-  ['no place', { cluster: { backups: {} } }, 'NoPlace: neither the snapshot nor the cluster'],
+  ['no cluster', { cluster: null }, 'ClusterNotFound: MemoryCluster shop not found'],
+  [
+    'a suspended cluster',
+    { cluster: { suspend: true } },
+    'ClusterNotReady: MemoryCluster shop is susp',
+  ],
+  [
+    'no backup location',
+    { cluster: { backups: {} } },
+    'NoPlace: no backup location: set spec.backups',
+  ],
 ])('with %s the Snapshot stays pending and reports why', (_, input, words) => {
   const waiting = planSnapshot(observed(input), NOW);
   expect(condition(waiting, 'Ready')).toContain(`False ${words}`);
@@ -270,7 +278,7 @@ test('the status lists data that an RDB file cannot represent', () => {
     status: complete(),
     courier: { state: 'done', result },
   } as const;
-  const said = 'True Written: the RDB file is complete; left out: when fields of 2 hashes expire';
+  const said = 'True Written: the RDB file is complete; omitted: when fields of 2 hashes expire';
   expect(condition(planSnapshot(observed(input), LATER), 'Exported')).toBe(said);
 });
 
@@ -323,8 +331,12 @@ test("a copy goes from the source's backup location to another one, and inherits
 });
 
 test.each([
-  ['is not there', copied(complete(), { source: null }), 'SourceNotFound: there is no Snapshot m'],
-  ['is not complete', copied(undefined), 'SourceNotReady: the Snapshot monday has no complete'],
+  [
+    'does not exist',
+    copied(complete(), { source: null }),
+    'SourceNotFound: Snapshot monday not found',
+  ],
+  ['is not complete', copied(undefined), 'SourceNotReady: Snapshot monday has no complete'],
 ])('a copy waits for a Snapshot that %s', (_, input, words) => {
   const waiting = planSnapshot(input, NOW);
   expect(condition(waiting, 'Ready')).toContain(`False ${words}`);

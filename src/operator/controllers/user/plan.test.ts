@@ -94,7 +94,7 @@ test.each([
 
 test("a user that a member rejects is failed, with the member's message", () => {
   const verdict = judgeUser(user('on ~* +@all'), [OK]);
-  const refusals = ['shop-0001-001 leaves out user app-user: …'];
+  const refusals = ['shop-0001-001 rejected user app-user: …'];
   const observed = { generation: 1, status: undefined, verdict, aclNames: ['a'], refusals };
   const { status, events } = planUser(observed, NOW);
   expect(status.phase).toBe('failed');

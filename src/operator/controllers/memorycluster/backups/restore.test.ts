@@ -65,7 +65,7 @@ function member({ members }: Observed, name: string): MemberFacts {
 
 function sent(observed: Observed, now = NOW): Extract<Action, { type: 'send-courier' }>['order'] {
   const action = plan(observed, now).actions.find(({ type }) => type === 'send-courier');
-  if (action?.type !== 'send-courier') throw new Error('no courier is sent');
+  if (action?.type !== 'send-courier') throw new Error('no backup job is started');
   return action.order;
 }
 
@@ -182,7 +182,7 @@ test('a member whose image cannot load an initial snapshot is named in the statu
 });
 
 test('nothing is created while the Snapshot is incomplete', () => {
-  const problem = 'the Snapshot monday is not complete';
+  const problem = 'Snapshot monday is not complete';
   const restore = { origin: null, problem, courier: NOBODY, hasCourier: false };
   const planned = plan({ ...created({ spec: SPEC }), restore }, NOW);
   expect(planned.actions).toEqual([]);

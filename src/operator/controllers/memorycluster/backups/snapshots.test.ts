@@ -88,8 +88,8 @@ test('retention deletes old Snapshots, but not the newest good one or any that t
 });
 
 test.each([
-  ['when none is asked for', [], { snapshotRetentionLimit: 0 }, 'Unknown NotConfigured'],
-  ['without a place', [], { backups: {} }, 'False NoPlace'],
+  ['with automatic Snapshots disabled', [], { snapshotRetentionLimit: 0 }, 'Unknown NotConfigured'],
+  ['without a backup location', [], { backups: {} }, 'False NoPlace'],
   ['before the first', [], {}, 'Unknown NotYet'],
   ['after a good one', [snapshot('2026-01-10T03:00:00Z', 'available')], {}, 'True Succeeding'],
   ['after a bad one', [snapshot('2026-01-10T03:00:00Z', 'failed')], {}, 'False LastFailed'],
@@ -170,10 +170,10 @@ test('if the newest Snapshot fails verification, the previous one is kept too', 
 
 test.each([
   [
-    'could not be read back',
+    'failed verification',
     [{ ...GOOD, verdict: { reason: 'NotWhole', message: 'block 7 is damaged' } }],
     'NotWhole',
-    'shop-auto-20260110 could not be read back: block 7 is damaged',
+    'shop-auto-20260110 failed verification: block 7 is damaged',
   ],
   [
     'could not be copied',
@@ -235,13 +235,17 @@ test('a deleted cluster keeps running until its final Snapshot is complete', () 
 test.each([
   ['failed', goodbye('failed'), 'goodbye: the disk is full'],
   [
-    'is of somebody else',
+    'was created manually',
     goodbye('available', { source: 'manual' }),
     'change spec.finalSnapshotName',
   ],
   ['predates the deletion', goodbye('available', { createdAt: NIGHT }), 'already exists'],
-  ['is of a predecessor', goodbye('available', { clusterUid: 'uid-earlier' }), 'already exists'],
-  ['is of another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
+  [
+    'belongs to an earlier cluster',
+    goodbye('available', { clusterUid: 'uid-earlier' }),
+    'already exists',
+  ],
+  ['belongs to another cluster', goodbye('available', { clusterId: 'other' }), 'already exists'],
   ['is a copy', goodbye('available', { copyOf: 'monday' }), 'already exists'],
 ])('a final Snapshot that %s is reported and blocks the deletion', (_, found, words) => {
   const planned = plan(deleted(serving({ spec: LAST }), [found]), DAY);

@@ -127,9 +127,9 @@ test('a new shard receives slots only when clients can resolve its primary', () 
     return view === null ? undefined : whyHidden(view, view.shards, NOW);
   };
   const clientHost = 'shop-0001-001.app.svc.cluster.local';
-  expect(why(1, { slots: [], clientHost })).toContain('until clients find shop-0001-001');
+  expect(why(1, { slots: [], clientHost })).toContain('until clients can reach shop-0001-001');
   expect(why(5, { slots: [], clientHost })).toBe('');
-  expect(why(5, { slots: [] })).toContain('until clients find');
+  expect(why(5, { slots: [] })).toContain('until clients can reach');
   expect(why(40, { slots: [] })).toBe('');
   expect(why(1, {})).toBe('');
 });

@@ -63,13 +63,13 @@ test('the condition suggests the annotation, and no recovery starts without it',
   ]);
 });
 
-test.each(['silent', 'back with empty disks'])(
+test.each(['unreachable', 'back with empty disks'])(
   'a lost majority of replacement members is reported when they are %s',
   (how) => {
     const { memberId = '' } = lost().members.get(LEFT)?.status ?? {};
     const voters = [memberId, 'later-1', 'later-2'];
     let observed = withMember(lost(), changed(lost(), LEFT, { voters }));
-    if (how !== 'silent') {
+    if (how !== 'unreachable') {
       for (const name of ['shop-0001-001', 'shop-0001-l01']) {
         observed = withMember(observed, changed(running(), name, { memberId: `new-${name}` }));
       }

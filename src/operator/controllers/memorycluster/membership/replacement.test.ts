@@ -59,16 +59,21 @@ function at(stage: Stage, base = serving()): Observed {
 const EMPTY = { formed: false, role: 'unformed', voters: [], leader: '' } as const;
 const LEARNS = { voters: FIRST, learners: [NEW] };
 const STAGES: readonly [string, Stage, readonly string[], number][] = [
-  ['an empty disk joins', { newcomer: EMPTY, voters: FIRST }, [`join ${LOST}`], 2],
-  ['who joined listens', { newcomer: {}, voters: FIRST }, ['change-membership add-learner new'], 2],
+  ['a member with an empty disk joins', { newcomer: EMPTY, voters: FIRST }, [`join ${LOST}`], 2],
   [
-    'nothing is done while it gets the log',
+    'a member that joined is added as a learner',
+    { newcomer: {}, voters: FIRST },
+    ['change-membership add-learner new'],
+    2,
+  ],
+  [
+    'nothing is done while the learner catches up',
     { newcomer: { learners: [NEW] }, ...LEARNS, caughtUp: false },
     [],
     2,
   ],
   [
-    'who has the log gets its vote, and no drain may take any pod from then on',
+    'a learner that has caught up is promoted, and the budget then allows no eviction',
     { newcomer: { learners: [NEW] }, ...LEARNS },
     ['change-membership promote new'],
     3,
@@ -80,7 +85,7 @@ const STAGES: readonly [string, Stage, readonly string[], number][] = [
     3,
   ],
   [
-    'the old memberId goes when the new one votes',
+    'the old memberId is removed once the new one is a voter',
     { newcomer: { ready: true, voters: [...FIRST, NEW] }, voters: [...FIRST, NEW] },
     [`change-membership remove ${OLD}`],
     3,

@@ -175,7 +175,7 @@ test('when replicas are removed, a leaving primary switches over first, and recl
     target: ids[0],
   });
   expect(condition(result.status, 'Reconciling')?.message).toBe(
-    'shop-0001-002 leaves its shard, and hands over to shop-0001-001 before',
+    'shop-0001-002 is switching over to shop-0001-001 before it leaves its shard',
   );
 
   const without = plan(configured(wished, [ids[0], ids[2], ids[3]]), NOW);

@@ -108,7 +108,7 @@ class Cluster {
         `all slots are served all the time: ${JSON.stringify(status.conditions)}`,
       );
     }
-    throw new Error(`it goes on: ${[...told].join(', ')}`);
+    throw new Error(`resharding did not finish: ${[...told].join(', ')}`);
   }
 
   /** Returns the number of slots of each shard. */
@@ -314,7 +314,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
   cluster.wish(3);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0002, 0003 is being formed',
-    'Resharding: slots move to other shards',
+    'Resharding: slots are migrating between shards',
   ]);
   expect(cluster.sizes()).toEqual({ '0001': 5462, '0002': 5461, '0003': 5461 });
   expect(cluster.names('Service')).not.toContain('shop-primary');
@@ -323,7 +323,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
   cluster.wish(2);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0003 is being emptied',
-    'Resharding: shard 0003 is being taken away',
+    'Resharding: shard 0003 is being removed',
   ]);
   expect(cluster.sizes()).toEqual({ '0001': 8192, '0002': 8192 });
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
@@ -342,7 +342,7 @@ test('scaling from one shard to three, two and three serves all slots throughout
 
   cluster.wish(3);
   cluster.settle();
-  expect(Object.keys(cluster.sizes()), 'a name is not given out again').toEqual([
+  expect(Object.keys(cluster.sizes()), 'a shard name is never reused').toEqual([
     '0001',
     '0002',
     '0004',
@@ -355,8 +355,8 @@ test('slots of unequal size are assigned by size once, and the assignment surviv
   cluster.wish(3);
   expect(cluster.settle()).toEqual([
     'Resharding: shard 0003 is being formed',
-    'Resharding: slots move to other shards',
-    'Resharding: the shards look at how large their slots are',
+    'Resharding: slots are migrating between shards',
+    'Resharding: measuring slot sizes',
   ]);
   const sizes = cluster.sizes();
   const { '0001': first, '0002': second, '0003': third } = sizes;

@@ -42,7 +42,7 @@ function told({ actions }: Plan): readonly string[] {
 
 test.for([
   ['a new template', IMAGE, {}],
-  ['an ordered restart', {}, { restart: `${LOG}@1` }],
+  ['a requested restart', {}, { restart: `${LOG}@1` }],
   ['a new volume', {}, { rebuild: `${LOG}@1` }],
 ] as const)('%s stops slot migration and waits for the last slice', ([, spec, commands]) => {
   const looks = moving().write(spec, commands);
@@ -51,7 +51,7 @@ test.for([
   expect(told(looks.look())).toEqual(['stop']);
   expect(pendingUpdates).toMatchObject({ waitingFor: 'MovingSlots', resharding: {} });
   const reconciling = conditions.find(({ type }) => type === 'Reconciling');
-  expect(reconciling?.message).toMatch(/; slots wait until the restarts are over$/);
+  expect(reconciling?.message).toMatch(/; slot migration is paused until the restarts finish$/);
   looks.setStatus(PRIMARY, { moves: { ...STILL, moving: SLICE } }).look();
   expect(restarts()).toEqual([]);
   expect(told(looks.setStatus(PRIMARY, { moves: STILL }).look())).toEqual([]);
@@ -91,7 +91,7 @@ test('restarts that wait for the maintenance window do not pause slot migration'
 });
 
 test.for([
-  ['finds no node', { readySince: NOW, unschedulable: 'Insufficient memory' }],
+  ['cannot be scheduled', { readySince: NOW, unschedulable: 'Insufficient memory' }],
   ['stays unready', { readySince: '2025-12-31T23:55:00Z' }],
 ] as const)('restarts do not pause slot migration if a member %s', ([, pod]) => {
   const looks = moving().write(IMAGE).setStatus(PRIMARY, { moves: STILL });

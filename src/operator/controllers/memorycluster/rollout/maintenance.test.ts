@@ -81,10 +81,10 @@ test('a lower memory limit is rejected if the data grew while the change was def
 });
 
 test.each([
-  ['finds no node', { unschedulable: 'Insufficient memory' }, false, 1],
+  ['cannot be scheduled', { unschedulable: 'Insufficient memory' }, false, 1],
   ['has long been unready', { readySince: '2025-12-31T23:55:00Z' }, false, 1],
   ['crashes', {}, true, 1],
-  ['only starts', {}, false, 0],
+  ['is still starting', {}, false, 0],
 ])(
   'a member that %s is updated immediately only if the update may repair it',
   (_, pod, fails, count) => {

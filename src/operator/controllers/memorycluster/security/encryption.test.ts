@@ -17,7 +17,7 @@ import {
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const spec = { storage: { encryption: { secretName: 'disk-key' } } };
-const MISSING = { problem: 'SecretNotFound', message: 'there is no Secret disk-key' } as const;
+const MISSING = { problem: 'SecretNotFound', message: 'Secret disk-key not found' } as const;
 const THERE = { problem: null, message: '' } as const;
 
 function accepted(observed: Observed) {

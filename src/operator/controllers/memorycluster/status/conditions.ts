@@ -273,8 +273,8 @@ function storage({ view }: Findings): ClusterIntent {
   }
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
   const message =
-    `the memory asks for volumes of ${mib(view.memory.wantedStorageBytes)}; ` +
-    `maxmemory is ${mib(view.memory.maxmemoryBytes)}`;
+    `the memory limit requires volumes of ${mib(view.memory.wantedStorageBytes)}; ` +
+    `maxmemory is capped at ${mib(view.memory.maxmemoryBytes)} until they are that large (storage.size)`;
   return { type, status: 'False', reason: 'TooSmall', message };
 }
 

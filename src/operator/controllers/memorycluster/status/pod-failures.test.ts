@@ -61,7 +61,7 @@ test.each([
     'CrashLoopBackOff',
     'back-off 40s',
     'ContainerFailing',
-    'it ends soon after each start: Error, exit code 1',
+    'the container keeps crashing: Error, exit code 1',
   ],
 ])('a container that is waiting with %s is a pod failure', (word, said, reason, message) => {
   expect(ofContainers(waiting(word, said))).toEqual({ reason, message });
@@ -161,7 +161,7 @@ test('Stalled reports the pod failure and its member', () => {
   const { status, events } = plan({ ...running(), troubles: [trouble] }, NOW);
   expect(status.conditions.find(({ type }) => type === 'Stalled')).toMatchObject({
     reason: 'ImageUnavailable',
-    message: 'shop-0001-001 does not run: pull access denied',
+    message: 'shop-0001-001 is not running: pull access denied',
   });
   expect(events.map(({ reason }) => reason)).toContain('ImageUnavailable');
 });

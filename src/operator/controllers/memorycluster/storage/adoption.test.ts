@@ -126,7 +126,7 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
     'shard 0001 has only 1 of 3 volumes of its voters, which is no majority',
   ],
   [
-    'nothing on any of them',
+    'only empty volumes',
     { '001': empty, '002': empty, l01: empty },
     `no volume of shard 0001 holds anything of the cluster ${CLUSTER_ID}`,
   ],
@@ -140,7 +140,7 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
     'the volumes of shop-0001-001 and shop-0001-002 are of different shards',
   ],
   [
-    'a member that cannot tell',
+    'a member too old to report its record',
     { '002': { record: null } },
     'the image of shop-0001-002 is too old',
   ],
@@ -170,13 +170,13 @@ test.each<[string, Observed, string]>([
   [
     'the id of another cluster',
     madeAgain({ storage: { adoptClusterId: OTHER_ID } }),
-    `the claims that are there belong to the cluster ${CLUSTER_ID}`,
+    `the existing claims belong to cluster ${CLUSTER_ID}`,
   ],
-  ['no claims', created({ spec: adopting }), 'take the field out to begin with an empty cluster'],
+  ['no claims', created({ spec: adopting }), 'remove the field to create an empty cluster'],
   [
     'more shards than there were',
     madeAgain({ ...adopting, numShards: 2 }),
-    'by its claims numShards was 1, not 2',
+    'the claims show that numShards was 1, not 2',
   ],
   [
     'fewer replicas than there were',

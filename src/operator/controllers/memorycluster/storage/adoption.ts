@@ -75,7 +75,7 @@ function shapeProblem(had: readonly Member[], spec: MemoryClusterSpec): string |
   const { data, log } = memberCounts(spec);
   if (last('data') <= data && last('log') <= log) return null;
   return (
-    `by its claims a shard had ${last('data')} data and ${last('log')} log members, not ${data} and ${log} ` +
-    'as numReplicasPerShard and transactionLog.copies ask for'
+    `the claims show that a shard had ${last('data')} data and ${last('log')} log members, not ${data} and ${log} ` +
+    'as numReplicasPerShard and transactionLog.copies require'
   );
 }

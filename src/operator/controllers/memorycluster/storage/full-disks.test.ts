@@ -31,7 +31,7 @@ test('full disks are named in a condition and an Event, and the cluster stays re
     {
       type: 'Warning',
       reason: 'DiskFull',
-      note: `StorageFits: the disk is full at ${PRIMARY}, ${LOG}`,
+      note: `StorageFits: the disk is full on ${PRIMARY}, ${LOG}`,
     },
   ]);
   expect(status.conditions.find(({ type }) => type === 'Ready')?.status).toBe('True');

@@ -52,7 +52,7 @@ test('after 30 minutes the claim is retired, an Event is recorded, and the membe
   const observed = waiting(30);
   expect(marked(observed)).toEqual([CLAIM]);
   const told = plan(observed, NOW).events.find(({ reason }) => reason === 'VolumeGone');
-  expect(told?.note).toContain(`the node node-d is gone, and with it the volume of ${LOST}`);
+  expect(told?.note).toContain(`node node-d no longer exists, so ${LOST} lost its volume`);
   const left = withChangedClaims(observed, (claim) => {
     const { metadata } = claim;
     const labels = { ...metadata.labels, [LABELS.retired]: 'true' };
@@ -81,10 +81,13 @@ test('a member whose zone has no nodes left gets a volume in another zone, unles
 });
 
 test.each<[string, Observed]>([
-  ['it is not half an hour yet', waiting(29)],
-  ['the node is there', { ...waiting(60), nodes: nodes('node-a', 'node-d') }],
+  ['less than 30 minutes have passed', waiting(29)],
+  ['the node exists', { ...waiting(60), nodes: nodes('node-a', 'node-d') }],
   ['nodes may not be read', { ...waiting(60), nodes: nodes() }],
-  ['it waits for something else', waiting(60, '0/3 nodes are available: 3 Insufficient memory')],
+  [
+    'the pod is unschedulable for another reason',
+    waiting(60, '0/3 nodes are available: 3 Insufficient memory'),
+  ],
   [
     'the shard has no primary',
     withMember(waiting(60), changed(serving(), 'shop-0001-001', { role: 'replica', lease: false })),

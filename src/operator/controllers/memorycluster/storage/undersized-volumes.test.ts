@@ -91,15 +91,15 @@ test('a primary switches over first', () => {
 test.each<[string, string, Parameters<typeof changed>[2]]>([
   ['a member is not ready', REPLICA, { ready: false }],
   ['a new disk has no vote yet', REPLICA, { memberId: 'new' }],
-  ['nobody leads', PRIMARY, { role: 'replica', lease: false }],
-  ['the primary has no follower with its log', PRIMARY, { followers: [] }],
+  ['the shard has no leader', PRIMARY, { role: 'replica', lease: false }],
+  ['no follower has caught up', PRIMARY, { followers: [] }],
 ])('no claim is retired while %s', (_, member, status) => {
   expect(givenUp(withMember(refused(), changed(refused(), member, status)))).toEqual([]);
 });
 
 test.each([
-  ['a quota refuses', { message: 'exceeded quota: full' }],
-  ['a person has made the volumes', { isProvisioned: false }],
+  ['a quota rejects the expansion', { message: 'exceeded quota: full' }],
+  ['the volumes were provisioned manually', { isProvisioned: false }],
 ])('claims are kept and Stalled is reported if %s', (_, input) => {
   expect(givenUp(refused(input))).toEqual([]);
   expect(reasonOf(plan(refused(input), NOW).status, 'Stalled')).toBe('Refused');

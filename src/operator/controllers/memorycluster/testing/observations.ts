@@ -100,7 +100,7 @@ export function membersOf(input: ClusterInput): readonly Member[] {
 }
 
 function silent(name: string): MemberFacts {
-  return { name, pod: null, status: null, error: 'it has no pod', peersHash: '' };
+  return { name, pod: null, status: null, error: 'the member has no pod', peersHash: '' };
 }
 
 /** Adds the objects that the actions apply or create, as the API server would. */
