@@ -1,4 +1,6 @@
-/** What commands may read of, and do to, the connection that they run on; implemented by `#node/session`. */
+/**
+ * The interface through which commands read and change the state of their connection. `#node/session` implements it.
+ */
 
 import type { User } from '#node/acl/users.ts';
 import type { Subscribed, SubscriptionKind } from '#node/pubsub/subscriptions.ts';
@@ -9,42 +11,44 @@ import type { CommandLimits } from './memory-limits.ts';
 export type ReplyMode = 'on' | 'off' | 'skip';
 
 export interface SessionPort {
-  /** CLIENT ID: unique for the life of the process, rising. */
+  /** CLIENT ID: increasing, and unique for the life of the process. */
   readonly id: number;
   readonly protocol: 2 | 3;
   /** The memory that one command may use. */
   readonly limits: CommandLimits;
   /** Name of the authenticated user, or '' before authentication. */
   readonly userName: string;
-  /** The user whose rights the connection has. */
+  /** The user whose permissions the connection has. */
   readonly user: User;
-  /** Commands are refused until AUTH: the connection has not authenticated, and the default user is not open. */
+  /**
+   * True if commands are rejected until AUTH: the connection has not authenticated, and the default user requires it.
+   */
   readonly authRequired: boolean;
   readonly clientName: string;
-  /** The listener it came by (see `ClientConnection.listener`). */
+  /** The listener that accepted the connection (see `ClientConnection.listener`). */
   readonly listener: string;
   readonly remoteAddress: string;
   readonly localAddress: string;
-  /** SELECT: the number of the database that commands are about. */
+  /** The index of the database chosen with SELECT. */
   readonly database: number;
-  /** READONLY was sent: a replica may answer reads. */
+  /** READONLY was sent, so a replica may serve reads. */
   readonly readOnly: boolean;
   readonly inTransaction: boolean;
-  /** A command may {@link block}: it is no part of an EXEC or a script. */
+  /** True if the command may {@link block}, which it may not inside EXEC or a script. */
   readonly mayBlock: boolean;
-  /** The batch with the last effects of this connection's commands (see `NodePort.holds`); 0 before the first. */
+  /** The batch that has this connection's latest effects (see `NodePort.holds`), or 0 before its first write. */
   readonly lastWrite: number;
 
   readonly subscribed: Subscribed;
-  /** It is subscribed to something and speaks RESP2, where a message looks like a reply: few commands are allowed. */
+  /** True for a subscribed RESP2 connection. Messages look like replies there, so only a few commands are allowed. */
   readonly inSubscribedMode: boolean;
   subscribe(kind: SubscriptionKind, name: string): void;
   unsubscribe(kind: SubscriptionKind, name: string): void;
-  /** What the running command answers is sent whatever CLIENT REPLY says. */
+  /** Sends the running command's reply regardless of CLIENT REPLY. */
   answerAlways(): void;
   /**
-   * The running command turns pushes to this connection on or off, or changes how they look: those of before leave
-   * before its reply, later ones after it. Call it before anything is answered.
+   * Orders pushes around the running command's reply: earlier pushes are sent before it and later ones after it. A
+   * command that turns pushes on or off, or changes their format, must call this before it writes a reply.
    */
   orderPushes(): void;
   /** CLIENT TRACKING; null when it is off. */
@@ -63,18 +67,18 @@ export interface SessionPort {
   setReplyMode(mode: ReplyMode): void;
   setNoEvict(on: boolean): void;
   setNoTouch(on: boolean): void;
-  /** Tries to become `userName`; false when user or password is wrong or the user is off. */
+  /** Authenticates as `userName`. Returns false if the user or password is wrong or the user is disabled. */
   authenticate(userName: string, password: Uint8Array): boolean;
-  /** RESET: back to the state of a new connection. */
+  /** RESET: restores the state of a new connection. */
   reset(): void;
-  /** QUIT: closes when the replies before it have left. */
+  /** QUIT: closes the connection after the earlier replies are sent. */
   closeAfterReply(): void;
   /** One line of CLIENT LIST, without the newline. */
   describe(): string;
 
   /**
-   * The command that runs, and {@link mayBlock}, has written no reply: `command` will, at the latest when `timeoutMs`
-   * (0: never) have passed. Nothing else of this connection runs until then.
+   * Blocks the running command, which must have {@link mayBlock} and must not have written a reply. `command` writes
+   * the reply later, at the latest after `timeoutMs` (0 means no timeout). The connection runs nothing else until then.
    */
   block(command: BlockedCommand, timeoutMs: number): void;
 
@@ -82,7 +86,7 @@ export interface SessionPort {
   discardTransaction(): void;
   /** Memory of the watched keys, in bytes. */
   readonly watchBytes: number;
-  /** WATCH of bytes[start, end). */
+  /** Watches the key bytes[start, end). */
   watch(bytes: Uint8Array, start: number, end: number): void;
   unwatch(): void;
 }

@@ -1,4 +1,4 @@
-/** FUNCTION as redis-server answers it. */
+/** Tests that the FUNCTION subcommands return the same replies as redis-server. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
@@ -16,7 +16,7 @@ function names(client: TestClient): string {
   return [...found].map(([, name]) => name).join(' ');
 }
 
-test('FUNCTION LOAD reads the first line as Redis does', () => {
+test('FUNCTION LOAD parses the shebang line as Redis does', () => {
   const client = new TestHost().connect();
   const rest = "\nredis.register_function('f', function() end)";
   for (const [line, reply] of [
@@ -42,7 +42,7 @@ test('FUNCTION LOAD reads the first line as Redis does', () => {
   expect(client.send('FUNCTION', 'LOAD', '#!lua name=a')).toBe('-ERR Invalid library metadata\r\n');
 });
 
-test('FUNCTION LOAD compiles, and lets no two functions have one name', () => {
+test('FUNCTION LOAD compiles the library and rejects duplicate function names', () => {
   const client = new TestHost().connect();
   const load = (...words: string[]): string => client.send('FUNCTION', 'LOAD', ...words);
   expect(load(library('a', 'f', 'g'))).toBe('$1\r\na\r\n');
@@ -63,7 +63,7 @@ test('FUNCTION LOAD compiles, and lets no two functions have one name', () => {
   expect(names(client)).toBe('a h b f');
 });
 
-test('FUNCTION LOAD ends at the limit of what all libraries may take', () => {
+test('FUNCTION LOAD enforces the limit on the total size of all libraries', () => {
   const client = new TestHost().connect();
   const large = (name: string): string =>
     `${library(name, name)}\n--${'x'.repeat(9 * 1024 * 1024)}`;
@@ -75,7 +75,7 @@ test('FUNCTION LOAD ends at the limit of what all libraries may take', () => {
   expect(names(client)).toBe('a a');
 });
 
-test('FUNCTION LIST, DELETE, FLUSH and STATS', () => {
+test('FUNCTION LIST, DELETE, FLUSH and STATS reply as Redis does', () => {
   const client = new TestHost().connect();
   const call = (...words: string[]): string => client.send('FUNCTION', ...words);
   const described = `#!lua name=lib
@@ -105,12 +105,12 @@ redis.register_function{function_name='f', callback=function() end, description=
   expect(call('LIST')).toBe('*0\r\n');
 });
 
-/** With what ends a payload of Redis 7.0. */
+/** Appends the footer of a Redis 7.0 payload. */
 function ended(body: string): Uint8Array {
   return sealed(fromLatin1(`${body}\x0a\0`));
 }
 
-/** A payload as Redis writes it. */
+/** Builds a payload in the Redis format. */
 function payload(...sources: readonly string[]): Uint8Array {
   const parts = sources.map((source) => {
     const length = String.fromCharCode(0x40 | (source.length >> 8), source.length & 0xff);
@@ -119,7 +119,7 @@ function payload(...sources: readonly string[]): Uint8Array {
   return ended(parts.join(''));
 }
 
-test('FUNCTION RESTORE takes what DUMP gave, all of it or nothing', () => {
+test('FUNCTION RESTORE loads all libraries of a DUMP payload or none', () => {
   const client = new TestHost().connect();
   const restore = (...words: (string | Uint8Array)[]): string =>
     client.send('FUNCTION', 'RESTORE', ...words);

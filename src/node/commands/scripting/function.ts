@@ -1,4 +1,7 @@
-/** FUNCTION: libraries of functions, which the shard keeps in its log. */
+/**
+ * Implements the FUNCTION container command, FUNCTION DELETE and FUNCTION FLUSH. Function libraries are stored in the
+ * shard's log.
+ */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -36,7 +39,7 @@ const deleteLibrary: CommandSpec = {
   arity: 3,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Deletes a library with its functions.',
+  summary: 'Deletes a library and all its functions.',
   complexity: 'O(1)',
   flags: ['write', 'noscript'],
   categories: ['scripting', 'write'],
@@ -52,7 +55,7 @@ const flush: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Deletes all libraries.',
+  summary: 'Deletes all function libraries of the shard.',
   complexity: 'O(N), N = libraries',
   flags: ['write', 'noscript'],
   categories: ['scripting', 'write'],
@@ -80,22 +83,22 @@ const help = helpOf({
   categories: ['scripting'],
   lines: [
     'LOAD [REPLACE] <FUNCTION CODE>',
-    '    Adds the library that has this text, to this shard.',
+    '    Add a library with this source code to this shard.',
     'DELETE <LIBRARY NAME>',
-    '    Deletes a library with its functions.',
+    '    Delete a library and its functions.',
     'LIST [LIBRARYNAME PATTERN] [WITHCODE]',
-    '    The libraries and their functions, with their texts if asked for.',
+    '    List the libraries and their functions, optionally with their source code.',
     'STATS',
-    '    What runs now, and how many libraries and functions there are.',
+    '    Report the running function and the number of libraries and functions.',
     'KILL',
-    '    Ends the function that runs.',
+    '    Stop the running function.',
     'FLUSH [ASYNC|SYNC]',
-    '    Deletes all libraries.',
+    '    Delete all libraries.',
     'DUMP',
-    '    All libraries as bytes for RESTORE.',
+    '    Serialize all libraries into a payload for RESTORE.',
     'RESTORE <PAYLOAD> [FLUSH|APPEND|REPLACE]',
-    '    Adds the libraries of a DUMP. Those that are there go first (FLUSH), are in its way (APPEND, as without a',
-    '    word), or give way where they have the same name (REPLACE).',
+    '    Load the libraries in a DUMP payload. FLUSH first deletes all existing libraries. If a library name',
+    '    is already in use, APPEND (the default) fails and REPLACE overwrites the library.',
   ],
 });
 
@@ -104,8 +107,8 @@ export const functions: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '7.0.0',
-  summary: 'Libraries of functions.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that manage function libraries.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

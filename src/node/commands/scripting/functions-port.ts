@@ -1,33 +1,37 @@
-/** Functions as commands see them; implemented by `#node/session`. */
+/** The interface through which commands load and call function libraries. `#node/session` implements it. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Library } from '#node/keyspace/libraries.ts';
 import type { LuaFunction } from '#node/lua/engine.ts';
 import type { KillOutcome, RunningScript } from './scripts-port.ts';
 
-/** A library, and what it has registered. */
+/** A library and the functions that it registered. */
 export interface LoadedLibrary {
   readonly library: Library;
   readonly functions: readonly LuaFunction[];
 }
 
 /**
- * What becomes of libraries when others are added. `load`: one of the same name is an error, and so with `append`,
- * which says it as FUNCTION RESTORE does; `replace`: that goes; `flush`: all go.
+ * How existing libraries are treated when new ones are added. `load`: a library with the same name is an error.
+ * `append`: the same, with the error text of FUNCTION RESTORE. `replace`: a library with the same name is replaced.
+ * `flush`: all existing libraries are deleted.
  */
 export type LoadPolicy = 'load' | 'append' | 'replace' | 'flush';
 
 export interface FunctionsPort {
   /** All libraries. */
   all(): readonly LoadedLibrary[];
-  /** Functions in all of them. */
+  /** The total number of functions in all libraries. */
   readonly count: number;
-  /** Adds the libraries that have these texts, all or none; an error line when it is none. */
+  /** Adds the libraries with these sources, either all or none. Returns an error message on failure. */
   add(sources: readonly Uint8Array[], policy: LoadPolicy): readonly LoadedLibrary[] | string;
-  /** Is there a function of this name, in any case? Where there is no interpreter {@link run} says so. */
+  /**
+   * Returns true if a function has this name, ignoring case. If no interpreter is available, {@link run} reports the
+   * error.
+   */
   has(name: string): boolean;
   /**
-   * Calls a function, which is there, as a part of the running command, and writes its reply. Its first parameter are
-   * `keys` arguments from `firstKey` on, its second the rest.
+   * Calls an existing function as part of the running command and writes its reply. The function's first parameter is
+   * the `keys` arguments starting at `firstKey`; its second parameter is the remaining arguments.
    */
   run(
     context: CommandContext,
@@ -36,7 +40,7 @@ export interface FunctionsPort {
     keys: number,
     readOnly: boolean,
   ): void;
-  /** What runs now, a function or a script. */
+  /** The running function or script, if any. */
   readonly running: RunningScript | null;
   kill(): KillOutcome;
 }

@@ -1,4 +1,4 @@
-/** The text of a library: its first line, as `#!lua name=mylib`, says what it is; the rest is Lua. */
+/** Splits the source of a function library into its shebang line, such as `#!lua name=mylib`, and its Lua code. */
 import { text } from '#base/bytes.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -11,7 +11,7 @@ const ENGINE = 'lua';
 const NAME = 'name=';
 const NAMES = /^\w+$/;
 
-/** The name that the first line of a library gives it; or, as `error`, what is wrong with that line. */
+/** Parses the shebang line. Returns the library name, or an error message if the line is invalid. */
 export function readLibraryName(
   source: Uint8Array,
 ): { readonly name: string } | { readonly error: string } {
@@ -37,7 +37,7 @@ export function readLibraryName(
   return engine.toLowerCase() === ENGINE ? { name } : { error: ERRORS.noSuchEngine(engine) };
 }
 
-/** What the interpreter gets: all after the first line, whose end is kept, so that lines count as in the text. */
+/** Returns the code after the shebang line. The newline is kept, so that line numbers match the source. */
 export function codeOf(source: Uint8Array): Uint8Array {
   return source.subarray(source.indexOf(NEWLINE));
 }

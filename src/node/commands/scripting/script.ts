@@ -1,4 +1,6 @@
-/** SCRIPT: the scripts that this node keeps for EVALSHA. Each node has its own, as in a Redis Cluster. */
+/**
+ * Implements SCRIPT, which manages the script cache for EVALSHA. Each member has its own cache, as in Redis Cluster.
+ */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -29,7 +31,7 @@ function runKill({ reply, node }: CommandContext): void {
   answerKill(reply, node.scripts.kill(), ERRORS.functionIsLong);
 }
 
-/** @param otherKind what to say when the other KILL is for what runs */
+/** @param otherKind the error to return if the running code requires the other KILL command. */
 export function answerKill(reply: ReplyWriter, outcome: KillOutcome, otherKind: string): void {
   if (outcome === 'killed') reply.ok();
   else if (outcome === 'no-script') reply.error(ERRORS.noScriptRuns);
@@ -41,7 +43,7 @@ const load: CommandSpec = {
   arity: 3,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Keeps a Lua script, and says by which SHA-1 EVALSHA runs it.',
+  summary: 'Adds a Lua script to the cache of this member and returns its SHA-1 for EVALSHA.',
   complexity: 'O(N), N = bytes',
   flags: ['noscript', 'stale'],
   categories: ['scripting'],
@@ -57,7 +59,7 @@ const exists: CommandSpec = {
   arity: -3,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Which of these scripts does this node know?',
+  summary: 'Checks which of the given scripts are in the cache of this member.',
   complexity: 'O(N), N = hashes',
   flags: ['noscript'],
   categories: ['scripting'],
@@ -73,7 +75,7 @@ const flush: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Forgets all scripts.',
+  summary: 'Empties the script cache of this member.',
   complexity: 'O(N), N = scripts',
   flags: ['noscript'],
   categories: ['scripting'],
@@ -100,7 +102,7 @@ const kill: CommandSpec = {
   arity: 2,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'Ends the script that runs, and undoes what it has written.',
+  summary: 'Stops the running script and rolls back its writes.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
   categories: ['scripting'],
@@ -117,13 +119,13 @@ const help = helpOf({
   categories: ['scripting'],
   lines: [
     'EXISTS <sha1> [<sha1> ...]',
-    '    For each script 1 if it is known here, else 0.',
+    '    For each script, return 1 if it is cached on this member, otherwise 0.',
     'FLUSH [ASYNC|SYNC]',
-    '    Forgets all scripts.',
+    '    Empty the script cache.',
     'KILL',
-    '    Ends the script that runs, and undoes what it has written.',
+    '    Stop the running script and roll back its writes.',
     'LOAD <script>',
-    '    Keeps a script without running it.',
+    '    Cache a script without running it.',
   ],
 });
 
@@ -132,8 +134,8 @@ export const script: CommandSpec = {
   arity: -2,
   group: 'scripting',
   since: '2.6.0',
-  summary: 'The Lua scripts that a node knows.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that manage Lua scripts on this member.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

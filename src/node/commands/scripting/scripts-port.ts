@@ -1,36 +1,36 @@
-/** Scripts as commands see them; implemented by `#node/session`. */
+/** The interface through which commands cache and run Lua scripts. `#node/session` implements it. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 
-/** What SCRIPT KILL and FUNCTION KILL could do; `other-kind`: it takes the other one of them. */
+/** The result of SCRIPT KILL or FUNCTION KILL. `other-kind` means that the other of the two commands is required. */
 export type KillOutcome = 'killed' | 'no-script' | 'other-kind';
 
-/** A script or function that runs and is paused. */
+/** A running script or function that is currently paused. */
 export interface RunningScript {
   /** Null for a script. */
   readonly functionName: string | null;
-  /** What called it. */
+  /** The command that called it. */
   readonly command: Arguments;
   readonly forMs: number;
 }
 
 export interface ScriptsPort {
-  /** Is the script with this SHA-1 kept here? 40 hexadecimal digits, in any case. */
+  /** Returns true if the script with this SHA-1 (40 hexadecimal digits, in any case) is cached. */
   has(sha1: string): boolean;
   /**
-   * Compiles a script, unless it is known, to keep it for longer than what EVAL brings; its SHA-1, or null with the
-   * error as the reply.
+   * Compiles a script unless it is already cached, and retains it longer than scripts cached by EVAL. Returns its
+   * SHA-1, or null after writing an error.
    */
   load(source: Uint8Array, reply: ReplyWriter): string | null;
   /**
-   * Runs the script whose text is argument 1, as a part of the running command, and writes its reply. KEYS are `keys`
-   * arguments from `firstKey` on, ARGV the rest.
+   * Runs the script in argument 1 as part of the running command and writes its reply. KEYS is the `keys` arguments
+   * starting at `firstKey`; ARGV is the remaining arguments.
    */
   runText(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void;
-  /** As {@link runText}, by the SHA-1 that argument 1 is; NOSCRIPT when there is none. */
+  /** Like {@link runText}, but argument 1 is a SHA-1. Replies with NOSCRIPT if the script is not cached. */
   runKnown(context: CommandContext, firstKey: number, keys: number, readOnly: boolean): void;
-  /** Forgets all scripts. */
+  /** Empties the script cache. */
   flush(): void;
   kill(): KillOutcome;
 }

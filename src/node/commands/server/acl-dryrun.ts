@@ -1,4 +1,4 @@
-/** ACL DRYRUN: says whether a user might run a command, without running it. */
+/** Implements ACL DRYRUN, which checks whether a user may run a command, without running it. */
 import { lackingCommand } from '#node/commands/unsupported-commands.ts';
 import { type DeniedAt, checkRights, describeDenial } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -38,7 +38,7 @@ export const aclDryRun: CommandSpec = {
   arity: -4,
   group: 'server',
   since: '7.0.0',
-  summary: 'Whether a user might run this command; does not run it.',
+  summary: 'Checks whether a user may run a command, without running it.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],

@@ -1,4 +1,4 @@
-/** ACL GENPASS: a password that nobody can guess. */
+/** Implements ACL GENPASS, which generates a cryptographically secure random password. */
 import { hex } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -27,7 +27,7 @@ export const aclGenPass: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '6.0.0',
-  summary: 'A random password of so many bits, in hexadecimal digits.',
+  summary: 'Returns a random password of the given number of bits as hexadecimal digits.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale'],
   categories: [],

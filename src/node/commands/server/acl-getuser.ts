@@ -1,4 +1,4 @@
-/** ACL GETUSER: what a user may do. */
+/** Implements ACL GETUSER, which returns a user's flags and permissions. */
 import type { Selector } from '#node/acl/selector.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
@@ -23,7 +23,7 @@ function run({ args, reply, node }: CommandContext): void {
   reply.set(user.flags.length);
   for (const flag of user.flags) reply.bulkText(flag);
   reply.bulkText('passwords');
-  reply.array(0); // never shown: see User.describe
+  reply.array(0); // Password hashes are never shown; see User.describe.
   const [root, ...more] = user.selectors;
   writeRules(reply, root);
   reply.bulkText('selectors');
@@ -39,7 +39,7 @@ export const aclGetUser: CommandSpec = {
   arity: 3,
   group: 'server',
   since: '6.0.0',
-  summary: "One user's flags, password hashes and rules.",
+  summary: "Returns a user's flags and rules, but never its password hashes.",
   complexity: "O(N), N = that user's passwords and rules",
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],

@@ -1,4 +1,4 @@
-/** ACL LOG: what this member refused lately. */
+/** Implements ACL LOG, which lists the logins and commands that this member recently denied. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -55,8 +55,8 @@ export const aclLog: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '6.0.0',
-  summary: 'Refused logins and commands, newest first.',
-  complexity: 'O(N), N = entries shown',
+  summary: 'Lists the recently denied logins and commands, newest first, or clears the list.',
+  complexity: 'O(N), N = entries returned',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
   keys: [],

@@ -1,6 +1,6 @@
 /**
- * ACL: the container. Users are the operator's (they come with the settings in the log), so nothing here
- * changes one: SETUSER, DELUSER, LOAD and SAVE do not exist.
+ * Implements the ACL container command and its simple subcommands. The operator manages users and delivers them with
+ * the settings in the log, so ACL is read-only: SETUSER, DELUSER, LOAD and SAVE do not exist.
  */
 import { ACL_CATEGORIES, isCategory } from '#node/acl/categories.ts';
 import { helpOf } from '#node/commands/help.ts';
@@ -21,7 +21,7 @@ const whoAmI: CommandSpec = {
   name: 'whoami',
   arity: 2,
   since: '6.0.0',
-  summary: 'Who this connection is logged in as.',
+  summary: 'Returns the name of the user that this connection is logged in as.',
   complexity: 'O(1)',
   flags: OPEN,
   categories: [],
@@ -33,7 +33,7 @@ const users: CommandSpec = {
   name: 'users',
   arity: 2,
   since: '6.0.0',
-  summary: 'The names of all users.',
+  summary: 'Lists the names of all users.',
   complexity: 'O(N), N = users',
   flags: ADMIN,
   categories: DANGEROUS,
@@ -49,7 +49,7 @@ const list: CommandSpec = {
   name: 'list',
   arity: 2,
   since: '6.0.0',
-  summary: 'All users, each as a line of rules.',
+  summary: 'Lists all users, each as one line of ACL rules.',
   complexity: 'O(N), N = users',
   flags: ADMIN,
   categories: DANGEROUS,
@@ -65,8 +65,8 @@ const cat: CommandSpec = {
   name: 'cat',
   arity: -2,
   since: '6.0.0',
-  summary: 'All command categories, or what belongs to one.',
-  complexity: 'O(1): their number is fixed',
+  summary: 'Lists the command categories, or the commands in one category.',
+  complexity: 'O(1), because the number of commands is fixed',
   flags: OPEN,
   categories: [],
   arguments: [{ name: 'category', type: 'string', flags: ['optional'] }],
@@ -98,21 +98,21 @@ const help = helpOf({
   categories: [],
   lines: [
     'CAT [<category>]',
-    '    All categories, or the commands of one.',
+    '    List all categories, or the commands in one category.',
     'DRYRUN <username> <command> [<arg> ...]',
-    '    Whether that user might run it; it is not run.',
+    '    Check whether the user may run the command, without running it.',
     'GENPASS [<bits>]',
-    '    A random password, of 256 bits unless told otherwise, in hexadecimal digits.',
+    '    Return a random hexadecimal password (default: 256 bits).',
     'GETUSER <username>',
-    '    Flags, password hashes and rules of a user.',
+    '    Return the flags and rules of a user.',
     'LIST',
-    '    Every user as a line of rules.',
+    '    List every user as one line of rules.',
     'LOG [<count> | RESET]',
-    '    Refused logins and commands, newest first, or forgets them.',
+    '    List denied logins and commands, newest first, or clear the list.',
     'USERS',
-    '    The names of all users.',
+    '    List the names of all users.',
     'WHOAMI',
-    '    Who this connection is logged in as.',
+    '    Return the user that this connection is logged in as.',
   ],
 });
 
@@ -121,8 +121,8 @@ export const acl: CommandSpec = {
   name: 'acl',
   arity: -2,
   since: '6.0.0',
-  summary: 'Users and what they may do; read only, they are set by the cluster.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the read-only subcommands that inspect users and their permissions.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   subcommands: [whoAmI, users, list, aclGenPass, aclGetUser, cat, aclDryRun, aclLog, help],

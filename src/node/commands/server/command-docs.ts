@@ -1,10 +1,10 @@
-/** What COMMAND DOCS answers for one command (redis.io/commands/command-docs). */
+/** Writes the COMMAND DOCS reply for one command (redis.io/commands/command-docs). */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { ArgumentDoc } from '#node/commands/spec.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import { COMMAND_HISTORY } from './command-history.ts';
 
-/** A map whose pairs are counted as they are written; what is undefined is left out. */
+/** Writes the pairs of a map reply and counts them. Undefined values are omitted. */
 class Pairs {
   count = 0;
   readonly reply: ReplyWriter;
@@ -68,7 +68,7 @@ function writeArgument(reply: ReplyWriter, doc: ArgumentDoc): void {
   reply.endMap(from, pairs.count);
 }
 
-/** One command as COMMAND DOCS shows it: its name and the map behind it. */
+/** Writes the command's name, followed by the map of its documentation. */
 export function writeCommandDocs(reply: ReplyWriter, entry: CommandEntry): void {
   const { spec } = entry;
   const { deprecated } = spec;

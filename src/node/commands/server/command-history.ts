@@ -1,30 +1,32 @@
-/** What commands have learnt since they exist, for COMMAND DOCS: by full name, versions and what is new. */
+/**
+ * The version history that COMMAND DOCS returns: for each full command name, the Redis versions and what they added.
+ */
 
 type Changes = readonly (readonly [since: string, change: string])[];
 
-const MANY: Changes = [['2.4.0', 'Any number of elements.']];
-const TIMEOUT: Changes = [['6.0.0', 'The timeout may have a fraction.']];
-const CONDITIONS: Changes = [['7.0.0', 'NX, XX, GT and LT.']];
+const MANY: Changes = [['2.4.0', 'Accepts any number of elements.']];
+const TIMEOUT: Changes = [['6.0.0', 'Accepts a fractional timeout.']];
+const CONDITIONS: Changes = [['7.0.0', 'Accepts NX, XX, GT and LT.']];
 const LATER: Changes = [
   ['4.0.0', 'ASYNC.'],
   ['6.2.0', 'SYNC.'],
 ];
-const UNITS: Changes = [['7.0.0', 'Units in upper case.']];
-const PLACES: Changes = [['6.2.0', 'ANY with COUNT.'], ...UNITS];
+const UNITS: Changes = [['7.0.0', 'Accepts units in uppercase.']];
+const PLACES: Changes = [['6.2.0', 'Accepts ANY with COUNT.'], ...UNITS];
 const COUNT: Changes = [['6.2.0', 'A count.']];
-const ABSENT: Changes = [['2.8.0', '-2 for a key that is not there.']];
-const BITS: Changes = [['7.0.0', 'BYTE and BIT.']];
-const EXCLUSIVE: Changes = [['6.2.0', 'Ranges without their ends.']];
+const ABSENT: Changes = [['2.8.0', 'Returns -2 for a missing key.']];
+const BITS: Changes = [['7.0.0', 'Accepts BYTE and BIT.']];
+const EXCLUSIVE: Changes = [['6.2.0', 'Accepts exclusive range bounds.']];
 const ENTRIES_READ: Changes = [['7.0.0', 'ENTRIESREAD.']];
 const SCORE_OF_RANK: Changes = [['7.2.0', 'WITHSCORE.']];
 
 export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   'acl|getuser': [
-    ['6.2.0', 'Patterns of channels.'],
-    ['7.0.0', 'Selectors; keys and channels as they are written in rules.'],
+    ['6.2.0', 'Returns channel patterns.'],
+    ['7.0.0', 'Returns selectors, and formats keys and channels as ACL rules.'],
   ],
-  'acl|log': [['7.2.0', 'entry-id, timestamp-created and timestamp-last-updated.']],
-  auth: [['6.0.0', 'A user name.']],
+  'acl|log': [['7.2.0', 'Returns entry-id, timestamp-created and timestamp-last-updated.']],
+  auth: [['6.0.0', 'Accepts a user name.']],
   bgsave: [['3.2.2', 'SCHEDULE.']],
   bitcount: BITS,
   bitpos: BITS,
@@ -34,34 +36,34 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   bzpopmax: TIMEOUT,
   bzpopmin: TIMEOUT,
   'client|kill': [
-    ['2.8.12', 'Filters by option and value.'],
+    ['2.8.12', 'Accepts filters as option-value pairs.'],
     ['2.8.12', 'ID.'],
-    ['3.2.0', 'The type MASTER.'],
-    ['5.0.0', 'The type REPLICA, another name of SLAVE.'],
+    ['3.2.0', 'Accepts the type MASTER.'],
+    ['5.0.0', 'Accepts the type REPLICA as an alias of SLAVE.'],
     ['6.2.0', 'LADDR.'],
   ],
   'client|list': [
-    ['2.8.12', 'The field id.'],
+    ['2.8.12', 'Returns the id field.'],
     ['5.0.0', 'TYPE.'],
-    ['6.0.0', 'The field user.'],
-    ['6.2.0', 'ID; the fields argv-mem, tot-mem, laddr and redir.'],
-    ['7.0.0', 'The fields resp, multi-mem, rbs and rbp.'],
-    ['7.0.3', 'The field ssub.'],
+    ['6.0.0', 'Returns the user field.'],
+    ['6.2.0', 'Accepts ID, and returns the argv-mem, tot-mem, laddr and redir fields.'],
+    ['7.0.0', 'Returns the resp, multi-mem, rbs and rbp fields.'],
+    ['7.0.3', 'Returns the ssub field.'],
   ],
-  'client|pause': [['6.2.0', 'WRITE and ALL.']],
+  'client|pause': [['6.2.0', 'Accepts WRITE and ALL.']],
   'cluster|slots': [
-    ['4.0.0', 'Ids of nodes.'],
-    ['7.0.0', 'Further names and addresses of nodes.'],
+    ['4.0.0', 'Returns node IDs.'],
+    ['7.0.0', 'Returns additional names and addresses of nodes.'],
   ],
-  'command|info': [['7.0.0', 'Names of subcommands.']],
-  'config|get': [['7.0.0', 'Several patterns.']],
-  'config|set': [['7.0.0', 'Several settings.']],
-  exists: [['3.0.3', 'Several keys.']],
+  'command|info': [['7.0.0', 'Accepts subcommand names.']],
+  'config|get': [['7.0.0', 'Accepts several patterns.']],
+  'config|set': [['7.0.0', 'Accepts several settings.']],
+  exists: [['3.0.3', 'Accepts several keys.']],
   expire: CONDITIONS,
   expireat: CONDITIONS,
   flushall: LATER,
   flushdb: LATER,
-  geoadd: [['6.2.0', 'CH, NX and XX.']],
+  geoadd: [['6.2.0', 'Accepts CH, NX and XX.']],
   georadius: PLACES,
   georadius_ro: PLACES,
   georadiusbymember: PLACES,
@@ -69,66 +71,69 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   geosearch: UNITS,
   geosearchstore: UNITS,
   hdel: MANY,
-  hello: [['6.2.0', 'The protocol may be left out.']],
-  hset: [['4.0.0', 'Several fields.']],
-  info: [['7.0.0', 'Several sections.']],
+  hello: [['6.2.0', 'Makes the protocol version optional.']],
+  hset: [['4.0.0', 'Accepts several fields.']],
+  info: [['7.0.0', 'Accepts several sections.']],
   lpop: COUNT,
   lpush: MANY,
-  lpushx: [['4.0.0', 'Several elements.']],
+  lpushx: [['4.0.0', 'Accepts several elements.']],
   pexpire: CONDITIONS,
   pexpireat: CONDITIONS,
   pttl: ABSENT,
-  renamenx: [['3.2.0', 'A key may be given its own name.']],
+  renamenx: [['3.2.0', 'Allows the source and destination to be the same key.']],
   restore: [
     ['3.0.0', 'REPLACE.'],
     ['5.0.0', 'ABSTTL.'],
-    ['5.0.0', 'IDLETIME and FREQ.'],
+    ['5.0.0', 'Accepts IDLETIME and FREQ.'],
   ],
   rpop: COUNT,
   rpush: MANY,
-  rpushx: [['4.0.0', 'Several elements.']],
+  rpushx: [['4.0.0', 'Accepts several elements.']],
   sadd: MANY,
   scan: [['6.0.0', 'TYPE.']],
-  'script|flush': [['6.2.0', 'ASYNC and SYNC.']],
+  'script|flush': [['6.2.0', 'Accepts ASYNC and SYNC.']],
   set: [
-    ['2.6.12', 'EX, PX, NX and XX.'],
+    ['2.6.12', 'Accepts EX, PX, NX and XX.'],
     ['6.0.0', 'KEEPTTL.'],
-    ['6.2.0', 'GET, EXAT and PXAT.'],
-    ['7.0.0', 'NX together with GET.'],
+    ['6.2.0', 'Accepts GET, EXAT and PXAT.'],
+    ['7.0.0', 'Accepts NX together with GET.'],
   ],
-  'slowlog|get': [['4.0.0', 'Address and name of the client.']],
+  'slowlog|get': [['4.0.0', 'Returns the address and name of the client.']],
   spop: [['3.2.0', 'A count.']],
   srandmember: [['2.6.0', 'A count.']],
   srem: MANY,
   ttl: ABSENT,
   xadd: [
-    ['6.2.0', 'NOMKSTREAM, MINID and LIMIT.'],
-    ['7.0.0', 'Ids of which only the time is given.'],
+    ['6.2.0', 'Accepts NOMKSTREAM, MINID and LIMIT.'],
+    ['7.0.0', 'Accepts an ID that specifies only the time.'],
   ],
-  xautoclaim: [['7.0.0', 'Ids of deleted entries, which are pending no more.']],
+  xautoclaim: [['7.0.0', 'Returns the IDs of deleted entries, which are no longer pending.']],
   'xgroup|create': ENTRIES_READ,
   'xgroup|setid': ENTRIES_READ,
-  'xinfo|consumers': [['7.2.0', 'The field inactive.']],
-  'xinfo|groups': [['7.0.0', 'The fields entries-read and lag.']],
+  'xinfo|consumers': [['7.2.0', 'Returns the inactive field.']],
+  'xinfo|groups': [['7.0.0', 'Returns the entries-read and lag fields.']],
   'xinfo|stream': [
     ['6.0.0', 'FULL.'],
-    ['7.0.0', 'What was added and deleted; how far groups have read.'],
-    ['7.2.0', 'active-time of consumers; seen-time is that of the last attempt.'],
+    ['7.0.0', 'Reports added and deleted entries, and how far each group has read.'],
+    [
+      '7.2.0',
+      'Returns the active-time of consumers; seen-time is now the time of the last attempt.',
+    ],
   ],
-  xpending: [['6.2.0', 'IDLE, and ranges without their ends.']],
+  xpending: [['6.2.0', 'Accepts IDLE and exclusive range bounds.']],
   xrange: EXCLUSIVE,
   xrevrange: EXCLUSIVE,
-  xsetid: [['7.0.0', 'ENTRIESADDED and MAXDELETEDID.']],
-  xtrim: [['6.2.0', 'MINID and LIMIT.']],
+  xsetid: [['7.0.0', 'Accepts ENTRIESADDED and MAXDELETEDID.']],
+  xtrim: [['6.2.0', 'Accepts MINID and LIMIT.']],
   zadd: [
-    ['2.4.0', 'Any number of elements.'],
-    ['3.0.2', 'XX, NX, CH and INCR.'],
-    ['6.2.0', 'GT and LT.'],
+    ['2.4.0', 'Accepts any number of elements.'],
+    ['3.0.2', 'Accepts XX, NX, CH and INCR.'],
+    ['6.2.0', 'Accepts GT and LT.'],
   ],
-  zrange: [['6.2.0', 'REV, BYSCORE, BYLEX and LIMIT.']],
+  zrange: [['6.2.0', 'Accepts REV, BYSCORE, BYLEX and LIMIT.']],
   zrangebyscore: [['2.0.0', 'WITHSCORES.']],
   zrank: SCORE_OF_RANK,
   zrem: MANY,
-  zrevrangebyscore: [['2.1.6', 'Bounds that are not in the range.']],
+  zrevrangebyscore: [['2.1.6', 'Accepts exclusive range bounds.']],
   zrevrank: SCORE_OF_RANK,
 };

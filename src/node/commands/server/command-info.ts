@@ -1,20 +1,20 @@
-/** What COMMAND and COMMAND INFO answer for one command (redis.io/commands/command). */
+/** Writes the COMMAND and COMMAND INFO reply for one command (redis.io/commands/command). */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandFlag, CommandSpec, KeySpec } from '#node/commands/spec.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 
-/** First key, last key (negative: from the end) and step, for clients that know nothing better. */
+/** The first key, last key (negative counts from the end) and step, for clients that do not support key specs. */
 export interface LegacyRange {
   readonly first: number;
   readonly last: number;
   readonly step: number;
 }
 
-/** Flags that are told in another way, or not at all. */
+/** Flags that are computed separately or not reported. */
 const UNTOLD: ReadonlySet<CommandFlag> = new Set(['movablekeys', 'may_replicate']);
 const NO_RANGE: LegacyRange = { first: 0, last: 0, step: 0 };
 
-/** The range that covers the key specs, as far as one range can (Redis: populateCommandLegacyRangeSpec). */
+/** Returns the single range that best covers the key specs (Redis: populateCommandLegacyRangeSpec). */
 export function legacyRange(keys: readonly KeySpec[]): LegacyRange {
   if (keys.length === 1) {
     const [{ begin, find }] = keys;
@@ -29,13 +29,13 @@ export function legacyRange(keys: readonly KeySpec[]): LegacyRange {
     if (find.step !== 1 || (last !== 0 && last !== begin.index - 1)) return NO_RANGE;
     if (first === 0 || begin.index < first) first = begin.index;
     const end = find.last < 0 ? find.last : begin.index + find.last;
-    // negative ends reach furthest: compare as unsigned
+    // Compare as unsigned, because negative end positions reach furthest.
     if (end >>> 0 > last >>> 0) last = end;
   }
   return first === 0 ? NO_RANGE : { first, last, step: 1 };
 }
 
-/** Key specs cannot all be told by one range. */
+/** Returns true if one range cannot describe all key specs. */
 function hasMovableKeys(spec: CommandSpec): boolean {
   if (spec.flags.includes('movablekeys')) return true;
   return spec.keys.some(({ begin, find }) => !('index' in begin) || !('last' in find));
@@ -102,7 +102,7 @@ function writeSpecMap(
   }
 }
 
-/** One command as COMMAND INFO shows it. */
+/** Writes one command in the COMMAND INFO format. */
 export function writeCommandInfo(reply: ReplyWriter, entry: CommandEntry): void {
   const { spec } = entry;
   const { first, last, step } = legacyRange(spec.keys);
@@ -120,7 +120,7 @@ export function writeCommandInfo(reply: ReplyWriter, entry: CommandEntry): void 
   for (const tip of tips) reply.bulkText(tip);
   reply.set(spec.keys.length);
   for (const key of spec.keys) writeKeySpec(reply, key);
-  // as in Redis: a set only when there are none
+  // As in Redis, the subcommand list is a set only if it is empty.
   if (entry.subcommands.length === 0) reply.set(0);
   else reply.array(entry.subcommands.length);
   for (const sub of entry.subcommands) writeCommandInfo(reply, sub);

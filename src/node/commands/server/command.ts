@@ -1,4 +1,4 @@
-/** COMMAND: what the server knows about its commands. */
+/** Implements COMMAND and its subcommands, which describe the commands that the server supports. */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import { isCategory } from '#node/acl/categories.ts';
@@ -30,12 +30,12 @@ const count: CommandSpec = {
   name: 'count',
   arity: 2,
   since: '2.8.13',
-  summary: 'How many commands there are.',
+  summary: 'Counts the supported commands.',
   complexity: 'O(1)',
   run: ({ reply, node }) => reply.integer(node.commands.commands.length),
 };
 
-/** COMMAND and COMMAND INFO: all commands, or those named. */
+/** Runs COMMAND and COMMAND INFO for the named commands, or for all. */
 function info({ args, reply, node }: CommandContext): void {
   if (args.count <= 2) {
     reply.array(node.commands.commands.length);
@@ -55,8 +55,8 @@ const commandInfo: CommandSpec = {
   name: 'info',
   arity: -2,
   since: '2.8.13',
-  summary: 'Arity, flags and key positions of the commands named, or of all.',
-  complexity: 'O(N), N = commands asked for',
+  summary: 'Returns the arity, flags and key positions of the named commands, or of all commands.',
+  complexity: 'O(N), N = commands requested',
   tips: ['nondeterministic_output_order'],
   arguments: [{ name: 'command-name', type: 'string', flags: ['optional', 'multiple'] }],
   run: info,
@@ -67,8 +67,9 @@ const docs: CommandSpec = {
   name: 'docs',
   arity: -2,
   since: '7.0.0',
-  summary: 'Arguments and a short description of the commands named, or of all.',
-  complexity: 'O(N), N = commands asked for',
+  summary:
+    'Returns the arguments and a short description of the named commands, or of all commands.',
+  complexity: 'O(N), N = commands requested',
   tips: ['nondeterministic_output_order'],
   arguments: [{ name: 'command-name', type: 'string', flags: ['optional', 'multiple'] }],
   run: (context) => {
@@ -119,7 +120,7 @@ function list({ args, reply, node }: CommandContext): void {
     reply.error(ERRORS.syntax);
     return;
   }
-  // as in Redis: what was filtered is no set
+  // As in Redis, a filtered result is an array instead of a set.
   if (args.count === 2) reply.set(entries.length);
   else reply.array(entries.length);
   for (const { fullName } of entries) reply.bulkText(fullName);
@@ -130,7 +131,7 @@ const commandList: CommandSpec = {
   name: 'list',
   arity: -2,
   since: '7.0.0',
-  summary: 'The names of all commands, or of those that fit a filter.',
+  summary: 'Lists the names of all commands, or of those that match a filter.',
   tips: ['nondeterministic_output_order'],
   arguments: [
     {
@@ -192,8 +193,8 @@ const commandGetKeys: CommandSpec = {
   name: 'getkeys',
   arity: -3,
   since: '2.8.13',
-  summary: 'Which arguments of a command line are keys.',
-  complexity: 'O(N), N = its arguments',
+  summary: 'Returns the arguments of a command line that are keys.',
+  complexity: 'O(N), N = arguments',
   arguments: [
     { name: 'command', type: 'string' },
     { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
@@ -206,8 +207,9 @@ const commandGetKeysAndFlags: CommandSpec = {
   name: 'getkeysandflags',
   arity: -3,
   since: '7.0.0',
-  summary: 'Which arguments of a command line are keys, and what is done with each.',
-  complexity: 'O(N), N = its arguments',
+  summary:
+    'Returns the arguments of a command line that are keys, with flags for how each is accessed.',
+  complexity: 'O(N), N = arguments',
   arguments: [
     { name: 'command', type: 'string' },
     { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
@@ -222,19 +224,19 @@ const help = helpOf({
   categories: ['connection'],
   lines: [
     '(no subcommand)',
-    '    Arity, flags and key positions of all commands.',
+    '    Return the arity, flags and key positions of all commands.',
     'COUNT',
-    '    How many commands there are.',
+    '    Count the supported commands.',
     'LIST',
-    '    Their names.',
+    '    List the names of all commands.',
     'INFO [<command-name> ...]',
-    '    Arity, flags and key positions of the commands named, or of all.',
+    '    Return the arity, flags and key positions of the named commands, or of all.',
     'DOCS [<command-name> ...]',
-    '    Arguments and a short description of the commands named, or of all.',
+    '    Return the arguments and a short description of the named commands, or of all.',
     'GETKEYS <full-command>',
-    '    Which of its arguments are keys.',
+    '    Return the arguments that are keys.',
     'GETKEYSANDFLAGS <full-command>',
-    '    Which of its arguments are keys, and what is done with each.',
+    '    Return the arguments that are keys, with flags for how each is accessed.',
   ],
 });
 
@@ -243,7 +245,7 @@ export const command: CommandSpec = {
   name: 'command',
   arity: -1,
   since: '2.8.13',
-  summary: 'What this server knows about its commands, for programs.',
+  summary: 'Returns the arity, flags and key positions of every supported command.',
   tips: ['nondeterministic_output_order'],
   subcommands: [
     count,

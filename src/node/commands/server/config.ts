@@ -1,6 +1,7 @@
 /**
- * CONFIG, for tests only (process option `enable-test-commands`): what is set is this process' alone, is not
- * logged, and changes nothing that a replica holds. Operators set `spec.parameters` of the cluster.
+ * Implements CONFIG, which is available only for tests (process option `enable-test-commands`). A change affects only
+ * this process: it is not logged and does not change any data on replicas. In production, set `spec.parameters` on the
+ * cluster instead.
  */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
@@ -8,7 +9,7 @@ import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/** Settings whose values no log of commands shows. */
+/** Settings whose values are redacted wherever commands are logged. */
 const SECRETS = new Set([
   'masterauth',
   'masteruser',
@@ -43,7 +44,7 @@ function runSet(context: CommandContext): void {
     return;
   }
   const { settings } = node;
-  // nothing is set unless everything can be
+  // Validate all settings before changing any.
   const seen = new Set<string>();
   for (let i = 2; i < args.count; i += 2) {
     const name = settings.canonical(args.text(i));
@@ -70,7 +71,7 @@ const get: CommandSpec = {
   arity: -3,
   group: 'server',
   since: '2.0.0',
-  summary: 'Settings whose names fit a pattern.',
+  summary: 'Returns the settings whose names match a pattern.',
   complexity: 'O(N), N = patterns',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -85,7 +86,7 @@ const resetStatistics: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '2.0.0',
-  summary: 'Sets the counters of INFO to 0.',
+  summary: 'Resets the INFO counters to 0.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -100,7 +101,7 @@ const rewrite: CommandSpec = {
   arity: 2,
   group: 'server',
   since: '2.8.0',
-  summary: 'Always an error: there is no file of settings.',
+  summary: 'Returns an error, because Holdfast has no configuration file.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -115,7 +116,7 @@ const set: CommandSpec = {
   arity: -4,
   group: 'server',
   since: '2.0.0',
-  summary: 'Changes settings, all of them or none.',
+  summary: 'Changes settings on this member, either all of the given ones or none.',
   complexity: 'O(N), N = settings given',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
@@ -144,13 +145,13 @@ const help = helpOf({
   categories: [],
   lines: [
     'GET <pattern>',
-    '    Settings whose names fit a pattern.',
+    '    Return the settings whose names match a pattern.',
     'SET <directive> <value>',
-    '    Changes a setting.',
+    '    Change a setting.',
     'RESETSTAT',
-    '    Sets the counters of INFO to 0.',
+    '    Reset the INFO counters to 0.',
     'REWRITE',
-    '    Always an error: there is no file of settings.',
+    '    Return an error, because Holdfast has no configuration file.',
   ],
 });
 
@@ -159,8 +160,8 @@ export const config: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '2.0.0',
-  summary: 'Settings of this process, for tests only.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the test-only subcommands that read and change the settings of this member.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -1,4 +1,4 @@
-/** DEBUG PROTOCOL: a reply of each type, for tests of clients. */
+/** Implements DEBUG PROTOCOL, which returns a sample reply of a given RESP type for testing clients. */
 import { latin1, utf8 } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';

@@ -1,14 +1,17 @@
-/** What INFO memory and MEMORY STATS say of memory that is taken for keys and values, and holds none. */
+/**
+ * Computes the fragmentation metrics of INFO memory and MEMORY STATS: memory that is reserved for keys and values but
+ * unused.
+ */
 import type { InfoData } from './info-data.ts';
 
-/** What memory for keys and values is taken from the system by. */
+/** The size of the chunks in which memory for keys and values is reserved from the operating system. */
 const CHUNK_BYTES = 16 * 1024 * 1024;
 
 export interface Fragmentation {
   readonly wastedBytes: number;
-  /** Of what is taken for keys and values to what they hold. */
+  /** The ratio of reserved to used memory for keys and values. */
   readonly allocatorRatio: number;
-  /** Of all that the process has to what it would have without that. */
+  /** The ratio of the process's resident memory to what it would be without the wasted bytes. */
   readonly ratio: number;
 }
 
@@ -20,7 +23,7 @@ export function fragmentationOf({
   const wastedBytes = Math.max(0, reservedBytes - heldBytes);
   return {
     wastedBytes,
-    // one piece of memory is always there, however little is in it
+    // One chunk is always reserved, however empty, so it does not count as fragmentation.
     allocatorRatio: 1 + Math.max(0, wastedBytes - CHUNK_BYTES) / Math.max(1, heldBytes),
     ratio: residentBytes / Math.max(1, residentBytes - wastedBytes),
   };

@@ -1,4 +1,4 @@
-/** What INFO is made of: the node gathers it, `info-sections.ts` turns it into Redis' fields. */
+/** Types for the data behind INFO. The member collects it, and `info-sections.ts` converts it to Redis fields. */
 import type { DatabaseFacts } from '#node/keyspace/keyspace.ts';
 import type { EngineIdentity } from './version.ts';
 
@@ -6,21 +6,21 @@ export interface InfoReplica {
   readonly host: string;
   readonly port: number;
   readonly online: boolean;
-  /** Log index that it has. */
+  /** The last log index that the replica has. */
   readonly offset: number;
-  /** Seconds since it was last heard of. */
+  /** Seconds since the last message from the replica. */
   readonly lagSeconds: number;
 }
 
 export interface CommandLatencies {
   readonly total: number;
-  /** So many percent took no longer than this, in microseconds. */
+  /** Returns the latency at this percentile, in microseconds. */
   percentile(percent: number): number;
-  /** Pairs of microseconds and how many took no longer. */
+  /** Returns a cumulative histogram: pairs of microseconds and the number of calls that took at most that long. */
   cumulative(): readonly (readonly [number, number])[];
 }
 
-/** Counters by command id; see `CommandStatistics` of the session room. */
+/** Counters indexed by command ID; see `CommandStatistics` in the session module. */
 export interface InfoCommandStatistics {
   readonly calls: Float64Array;
   readonly rejected: Float64Array;
@@ -30,17 +30,17 @@ export interface InfoCommandStatistics {
   readonly processed: number;
   readonly inputBytes: number;
   readonly outputBytes: number;
-  /** Bouts of input, and of output, of one connection. */
+  /** The number of read events and write events on connections. */
   readonly reads: number;
   readonly writes: number;
   readonly errorReplies: number;
-  /** Connections closed for what they sent, and for what they left unread. */
+  /** Connections closed for exceeding the query buffer limit and the output buffer limit, respectively. */
   readonly queryCuts: number;
   readonly replyCuts: number;
-  /** Of the event loop that had something to do. */
+  /** Event-loop iterations that did work. */
   readonly turns: number;
   readonly turnMicroseconds: number;
-  /** How long runs of a command took; null when there were none. */
+  /** Returns the latencies of a command, or null if none were recorded. */
   latenciesOf(id: number): CommandLatencies | null;
 }
 
@@ -49,7 +49,7 @@ export interface InfoData {
   readonly clusterMode: boolean;
   readonly version: string;
   readonly processId: number;
-  /** 40 hexadecimal digits, new with each start. */
+  /** 40 hexadecimal digits, regenerated at each start. */
   readonly runId: string;
   readonly operatingSystem: string;
   readonly tcpPort: number;
@@ -61,17 +61,17 @@ export interface InfoData {
     readonly connected: number;
     readonly max: number;
     readonly blocked: number;
-    /** Of these, those whose time will be over. */
+    /** The blocked clients that have a timeout. */
     readonly blockedForTime: number;
-    /** Keys that somebody waits for. */
+    /** The keys that blocked clients wait for. */
     readonly awaitedKeys: number;
-    /** Those that are told of changes (CLIENT TRACKING). */
+    /** The clients that have CLIENT TRACKING on. */
     readonly tracking: number;
     readonly inputBufferBytes: number;
     readonly outputBufferBytes: number;
-    /** What all connections take together. */
+    /** The total memory of all connections. */
     readonly memoryBytes: number;
-    /** The limit of all clients' memory, 0 for none, and the connections that were closed for it. */
+    /** The limit on the total memory of clients (0 for none), and the number of connections closed for exceeding it. */
     readonly limitBytes: number;
     readonly evicted: number;
     /** The limits of one argument and of one reply. */
@@ -80,7 +80,7 @@ export interface InfoData {
     readonly received: number;
     readonly refused: number;
   };
-  /** What is remembered for {@link clients}`.tracking`. */
+  /** The size of the tracking table for CLIENT TRACKING. */
   readonly tracking: {
     readonly keys: number;
     /** Pairs of a key and a client. */
@@ -88,11 +88,11 @@ export interface InfoData {
     readonly prefixes: number;
   };
   readonly memory: {
-    /** What keys and values take. */
+    /** The memory used by keys and values. */
     readonly usedBytes: number;
-    /** With what is deleted and not freed yet. */
+    /** Like `usedBytes`, but includes data that is deleted and not yet freed. */
     readonly heldBytes: number;
-    /** Taken from the system for them. */
+    /** The memory reserved from the operating system for keys and values. */
     readonly reservedBytes: number;
     readonly peakBytes: number;
     readonly residentBytes: number;
@@ -103,13 +103,13 @@ export interface InfoData {
     readonly logBufferBytes: number;
   };
   readonly scripts: {
-    /** Scripts that are kept, and their texts. */
+    /** The number of cached scripts and the size of their source. */
     readonly count: number;
     readonly textBytes: number;
     readonly functions: number;
     readonly libraries: number;
     readonly libraryBytes: number;
-    /** Memory of the interpreters: that of scripts, and that of functions. */
+    /** The memory of the script interpreter and of the function interpreter. */
     readonly scriptBytes: number;
     readonly functionBytes: number;
   };
@@ -117,31 +117,31 @@ export interface InfoData {
     readonly healthy: boolean;
     /** Seconds since the Unix epoch of the last snapshot file; 0 for none. */
     readonly lastSnapshotSeconds: number;
-    /** How long that took to make; -1 for none. */
+    /** The time taken to create that snapshot, or -1 if there is none. */
     readonly lastSnapshotTookSeconds: number;
-    /** A snapshot is being made. */
+    /** True while a snapshot is being created. */
     readonly snapshotRunning: boolean;
     /** Entries of the log since the last snapshot. */
     readonly entriesSinceSnapshot: number;
   };
   readonly replication: {
     readonly role: 'master' | 'replica';
-    /** 40 hexadecimal digits: the shard's. */
+    /** The shard's replication ID, as 40 hexadecimal digits. */
     readonly replicationId: string;
     readonly offset: number;
     /** The first index that the log still has. */
     readonly firstOffset: number;
-    /** Of a replica: its primary, when one is known. */
+    /** On a replica, its primary, if known. */
     readonly primary: {
       readonly host: string;
       readonly port: number;
       readonly up: boolean;
-      /** Seconds since it was last heard of. */
+      /** Seconds since the last message from the primary. */
       readonly silentSeconds: number;
     } | null;
     readonly replicas: readonly InfoReplica[];
   };
-  /** Of the process, and of the thread that runs commands. */
+  /** The CPU time of the process and of the command thread. */
   readonly cpu: {
     readonly userSeconds: number;
     readonly systemSeconds: number;
@@ -149,29 +149,29 @@ export interface InfoData {
     readonly mainSystemSeconds: number;
   };
   readonly statistics: InfoCommandStatistics;
-  /** In a second, lately. */
+  /** Recent rates, per second. */
   readonly rates: {
     readonly commands: number;
     readonly inputBytes: number;
     readonly outputBytes: number;
   };
-  /** Percentiles of latencies that are shown. */
+  /** The latency percentiles to report. */
   readonly percentiles: readonly number[];
   readonly denied: Readonly<Record<'auth' | 'command' | 'key' | 'channel', number>>;
   readonly keyspace: {
-    /** Those that have keys. */
+    /** The non-empty databases. */
     readonly databases: readonly DatabaseFacts[];
     readonly expired: number;
     readonly evicted: number;
     readonly hits: number;
     readonly misses: number;
   };
-  /** That somebody here is subscribed to. */
+  /** The number of channels and patterns with subscribers on this member. */
   readonly pubsub: {
     readonly channels: number;
     readonly patterns: number;
     readonly shardChannels: number;
   };
-  /** Names in snake case. */
+  /** The fields of the Holdfast section, with names in snake case. */
   readonly holdfast: Readonly<Record<string, string | number>>;
 }

@@ -1,6 +1,7 @@
 /**
- * The sections of INFO. Names that tools read (`redis_version`, `used_memory`, `master_repl_offset`…) are Redis'; what
- * only Holdfast has stands in a section of its own. A field of Redis that would say nothing true is left out.
+ * Defines the sections and fields of INFO. Fields that tools read (`redis_version`, `used_memory`, `master_repl_offset`
+ * and so on) keep their Redis names. Holdfast-specific fields have their own section. Redis fields that have no
+ * meaningful value here are omitted.
  */
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import { fragmentationOf } from './fragmentation.ts';
@@ -139,7 +140,7 @@ function persistence({ loading, persistence: p }: InfoData): Fields {
     ['rdb_last_bgsave_status', 'ok'],
     ['rdb_last_bgsave_time_sec', p.lastSnapshotTookSeconds],
     ['rdb_current_bgsave_time_sec', -1],
-    // the transaction log plays the part of the append-only file
+    // The transaction log is reported as the append-only file.
     ['aof_enabled', 1],
     ['aof_rewrite_in_progress', 0],
     ['aof_rewrite_scheduled', 0],
@@ -221,7 +222,7 @@ function replication({ replication: r }: InfoData): Fields {
   fields.push(['master_replid2', '0'.repeat(40)]);
   fields.push(['master_repl_offset', r.offset]);
   fields.push(['second_repl_offset', -1]);
-  // the transaction log plays the part of the backlog; its offsets are indexes
+  // The transaction log is reported as the replication backlog, with log indexes as offsets.
   fields.push(['repl_backlog_active', 1]);
   fields.push(['repl_backlog_first_byte_offset', r.firstOffset]);
   fields.push(['repl_backlog_histlen', Math.max(0, r.offset - r.firstOffset + 1)]);
@@ -284,7 +285,7 @@ interface Section {
   readonly fields: (data: InfoData, commands: CommandIndex) => Fields;
 }
 
-/** In the order of INFO; the key is what a client asks by. */
+/** The sections in output order, keyed by the name that clients request. */
 export const SECTIONS: Readonly<Record<string, Section>> = {
   server: { title: 'Server', byDefault: true, fields: server },
   clients: { title: 'Clients', byDefault: true, fields: clients },

@@ -1,4 +1,4 @@
-/** INFO: the sections that are asked for, as Redis' text. */
+/** Implements INFO, which returns server state and counters in the Redis text format. */
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -6,8 +6,8 @@ import type { InfoData } from './info-data.ts';
 import { SECTIONS } from './info-sections.ts';
 
 /**
- * The text of `sections`: names, `default` (also when there are none), `all` or `everything`; what is not
- * known is left out. Lines end in CRLF, an empty line stands between sections.
+ * Renders the requested `sections`: section names, `default` (implied by an empty list), `all` or `everything`. Unknown
+ * names are ignored. Lines end in CRLF, and an empty line separates sections.
  */
 export function renderInfo(
   data: InfoData,
@@ -40,7 +40,7 @@ export const info: CommandSpec = {
   arity: -1,
   group: 'server',
   since: '1.0.0',
-  summary: 'Facts and counters, by section.',
+  summary: 'Returns the state and counters of this member, grouped into sections.',
   complexity: 'O(1)',
   flags: ['loading', 'stale'],
   categories: ['dangerous'],

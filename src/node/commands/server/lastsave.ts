@@ -1,4 +1,4 @@
-/** LASTSAVE: when the last snapshot of this member was made. */
+/** Implements LASTSAVE, which returns the time of this member's last snapshot. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 
 export const lastsave: CommandSpec = {
@@ -6,7 +6,7 @@ export const lastsave: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '1.0.0',
-  summary: 'When the last snapshot was made, in seconds since 1970.',
+  summary: "Returns the Unix time, in seconds, of this member's last snapshot.",
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],

@@ -1,11 +1,11 @@
 /**
- * LATENCY LATEST, HISTORY and their like: what took at least `latency-monitor-threshold` milliseconds, by event; the
- * worst of each second.
+ * Stores the samples for LATENCY LATEST, HISTORY and GRAPH. For each event type, it keeps the slowest occurrence in
+ * each second that took at least `latency-monitor-threshold` milliseconds.
  */
 
-/** Samples kept of one event. */
+/** The maximum number of samples per event. */
 const MOST_SAMPLES = 160;
-/** Different events; their names are the server's own. */
+/** The event names, which are defined by the server and never by clients. */
 export type LatencyEventName = 'command' | 'fast-command';
 
 export interface LatencySample {
@@ -18,7 +18,7 @@ export interface LatencyEvent {
   readonly name: LatencyEventName;
   /** Oldest first; at least one. */
   readonly samples: readonly LatencySample[];
-  /** Since the last reset, in milliseconds. */
+  /** The highest latency since the last reset, in milliseconds. */
   readonly highest: number;
 }
 
@@ -28,11 +28,11 @@ interface Series {
 }
 
 export class LatencyEvents {
-  /** Shorter events are not kept; 0: none is. */
+  /** Shorter events are not recorded. 0 disables recording. */
   thresholdMs = 0;
   readonly #events = new Map<string, Series & LatencyEvent>();
 
-  /** @param nowMs wall clock, since the epoch */
+  /** @param nowMs the wall-clock time since the epoch. */
   add(name: LatencyEventName, durationMs: number, nowMs: number): void {
     const milliseconds = Math.floor(durationMs);
     if (this.thresholdMs === 0 || milliseconds < this.thresholdMs) return;
@@ -61,7 +61,7 @@ export class LatencyEvents {
     return this.#events.get(name);
   }
 
-  /** Forgets an event; false when there was none. */
+  /** Deletes the samples of an event. Returns false if there were none. */
   forget(name: string): boolean {
     return this.#events.delete(name);
   }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { latencyGraph } from './latency-graph.ts';
 
-test('each sample is a column, as high as it was slow, over its age', () => {
+test('each sample is drawn as a column scaled to its latency, with its age below', () => {
   const samples = [10, 20, 40, 130].map((milliseconds, i) => ({
     atSeconds: 1000 - [90_000, 7200, 61, 5][i],
     milliseconds,

@@ -1,4 +1,4 @@
-/** LATENCY GRAPH: the samples of an event as columns of characters, with how long ago each was below it. */
+/** Draws the text chart of LATENCY GRAPH: one column for each sample, with the sample's age below it. */
 import type { LatencyEvent } from './latency-events.ts';
 
 const COLUMNS = 80;
@@ -6,7 +6,7 @@ const ROWS = 4;
 /** The top of a column, by height within its row. */
 const TOPS = '_o#';
 
-/** How long ago, in at most three characters where it can be. */
+/** Formats an age in at most three characters, if possible. */
 function age(seconds: number): string {
   if (seconds < 60) return `${seconds}s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m`;

@@ -1,5 +1,6 @@
 /**
- * LATENCY: how long commands take, and the single events that took `latency-monitor-threshold` milliseconds or more.
+ * Implements LATENCY, which reports per-command latency histograms and the individual events that took at least
+ * `latency-monitor-threshold` milliseconds.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { helpOf } from '#node/commands/help.ts';
@@ -20,7 +21,7 @@ const MONITORING = {
   tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
 } as const;
 
-/** The commands that are asked for: all, or those named, each with its subcommands. */
+/** Returns the named commands with their subcommands, or all commands if none is named. */
 function wanted({ args, node }: CommandContext): CommandEntry[] {
   const { commands } = node;
   const entries: CommandEntry[] = [];
@@ -62,8 +63,8 @@ const histogram: CommandSpec = {
   name: 'histogram',
   arity: -2,
   since: '7.0.0',
-  summary: 'How often each command took up to so many microseconds.',
-  complexity: 'O(N), N = commands with figures',
+  summary: 'Returns a cumulative latency histogram, in microseconds, for each command.',
+  complexity: 'O(N), N = commands with recorded latencies',
   arguments: [{ name: 'command', type: 'string', flags: ['optional', 'multiple'] }],
   run: runHistogram,
 };
@@ -72,7 +73,7 @@ const latest: CommandSpec = {
   ...MONITORING,
   name: 'latest',
   arity: 2,
-  summary: 'The last and the worst sample of each event.',
+  summary: 'Returns the latest and the highest latency of each event.',
   run: ({ node, reply }) => {
     const events = node.slowCommands.events.all;
     reply.array(events.length);
@@ -90,7 +91,7 @@ const latest: CommandSpec = {
 const history: CommandSpec = {
   ...MONITORING,
   name: 'history',
-  summary: 'The samples of an event: when, and how many milliseconds.',
+  summary: 'Returns the time and latency, in milliseconds, of each sample of an event.',
   arguments: [{ name: 'event', type: 'string' }],
   run: ({ args, node, reply }) => {
     const samples = node.slowCommands.events.find(args.text(2))?.samples ?? [];
@@ -106,7 +107,7 @@ const history: CommandSpec = {
 const graph: CommandSpec = {
   ...MONITORING,
   name: 'graph',
-  summary: 'The samples of an event, drawn with characters.',
+  summary: 'Draws the latency samples of an event as a text chart.',
   arguments: [{ name: 'event', type: 'string' }],
   run: ({ args, node, reply }) => {
     const event = node.slowCommands.events.find(args.text(2));
@@ -115,27 +116,31 @@ const graph: CommandSpec = {
   },
 };
 
-/** What LATENCY DOCTOR says of one event. */
+/** Formats the LATENCY DOCTOR line for one event. */
 function diagnosis({ name, samples, highest }: LatencyEvent): string {
   const sum = samples.reduce((total, { milliseconds }) => total + milliseconds, 0);
   const average = Math.round(sum / samples.length);
-  return `${name}: ${samples.length} seconds with slow ones, ${average} ms on average, ${highest} ms at worst.`;
+  return `${name}: latency spikes in ${samples.length} one-second intervals, average ${average} ms, maximum ${highest} ms.`;
 }
 
 const doctor: CommandSpec = {
   ...MONITORING,
   name: 'doctor',
   arity: 2,
-  summary: 'What was slow, in words, and where to look next.',
+  summary: 'Returns a readable summary of recent latency spikes and suggests what to check next.',
   run: ({ node, reply }) => {
     const { events } = node.slowCommands;
     const lines = events.all.map(diagnosis);
     if (events.thresholdMs === 0 && lines.length === 0) {
-      lines.push('Nothing is watched: set latency-monitor-threshold to a number of milliseconds.');
+      lines.push(
+        'Latency monitoring is off. Set latency-monitor-threshold to a number of milliseconds to enable it.',
+      );
     } else if (lines.length === 0) {
-      lines.push(`Nothing has taken ${events.thresholdMs} ms or more.`);
+      lines.push(`No event has taken ${events.thresholdMs} ms or more.`);
     } else {
-      lines.push('SLOWLOG GET names the commands, LATENCY HISTOGRAM says how common that is.');
+      lines.push(
+        'Run SLOWLOG GET to list the slow commands, and LATENCY HISTOGRAM to see how often they are slow.',
+      );
     }
     reply.verbatim('txt', `${lines.join('\n')}\n`);
   },
@@ -145,7 +150,8 @@ const reset: CommandSpec = {
   ...MONITORING,
   name: 'reset',
   arity: -2,
-  summary: 'Forgets the samples of the events named, or of all; says of how many.',
+  summary:
+    'Deletes the samples of the named events, or of all events, and returns the number of events reset.',
   tips: ['request_policy:all_nodes', 'response_policy:agg_sum'],
   arguments: [{ name: 'event', type: 'string', flags: ['optional', 'multiple'] }],
   run: ({ args, node, reply }) => {
@@ -163,17 +169,17 @@ const help = helpOf({
   categories: [],
   lines: [
     'DOCTOR',
-    '    What was slow, in words, and where to look next.',
+    '    Summarize recent latency spikes and suggest what to check next.',
     'GRAPH <event>',
-    '    The samples of an event, drawn with characters.',
+    '    Draw the samples of an event as a text chart.',
     'HISTORY <event>',
-    '    The samples of an event: when, and how many milliseconds.',
+    '    Return the time and latency (in milliseconds) of each sample of an event.',
     'LATEST',
-    '    The last and the worst sample of each event.',
+    '    Return the latest and the highest latency of each event.',
     'RESET [<event> ...]',
-    '    Forgets the samples of the events named, or of all.',
+    '    Delete the samples of the named events, or of all events.',
     'HISTOGRAM [COMMAND ...]',
-    '    How often commands, all or those named, took up to so many microseconds.',
+    '    Return a cumulative latency histogram for the named commands, or for all.',
   ],
 });
 
@@ -182,8 +188,8 @@ export const latency: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '2.8.13',
-  summary: 'How long commands take.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that report command latency.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

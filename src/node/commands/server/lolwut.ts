@@ -1,4 +1,4 @@
-/** LOLWUT: says which version this is. */
+/** Implements LOLWUT, which returns the server's name and engine version. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, node }: CommandContext): void {
@@ -12,7 +12,7 @@ export const lolwut: CommandSpec = {
   arity: -1,
   group: 'server',
   since: '5.0.0',
-  summary: 'Name and version of this server.',
+  summary: "Returns the server's name and engine version.",
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read'],

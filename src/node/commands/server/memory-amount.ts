@@ -1,4 +1,4 @@
-/** Amounts of memory as Redis' settings spell them: `1048576`, `1mb`; decimal `1m` is 1000000. */
+/** Parses memory sizes in the syntax of Redis settings, such as `1048576`, `1mb` (1,048,576) and `1m` (1,000,000). */
 
 const UNIT_BYTES: Readonly<Record<string, number>> = {
   '': 1,
@@ -11,7 +11,7 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
   gb: 1024 ** 3,
 };
 
-/** NaN when the text is no amount of memory. */
+/** Returns the size in bytes, or NaN if the text is invalid. */
 export function bytesOf(text: string): number {
   const match = /^(\d{1,15})([a-z]{0,2})$/.exec(text.toLowerCase());
   if (match === null || !Object.hasOwn(UNIT_BYTES, match[2])) return Number.NaN;

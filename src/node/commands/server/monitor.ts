@@ -1,4 +1,4 @@
-/** MONITOR: shows this connection every command that runs here. */
+/** Implements MONITOR, which streams the commands that run on this member to the connection. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -7,7 +7,7 @@ function run({ reply, session }: CommandContext): void {
     reply.error(ERRORS.monitorInMulti);
     return;
   }
-  // who monitors already gets no answer, as in Redis
+  // As in Redis, a connection that is already monitoring gets no reply.
   if (session.monitoring) return;
   session.monitor();
   reply.ok();
@@ -18,8 +18,8 @@ export const monitor: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '1.0.0',
-  summary: 'Every command that runs on this member from now on, without secrets.',
-  complexity: 'O(1); each command then costs a line for each who monitors',
+  summary: 'Streams the commands that run on this member to the connection, with secrets redacted.',
+  complexity: 'O(1); afterward, each command writes one line per monitoring client',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
   keys: [],

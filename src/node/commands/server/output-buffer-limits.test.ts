@@ -8,7 +8,7 @@ function settings(): ServerSettings {
   return new ServerSettings(new Keyspace({ hashSeed: [1, 2] }).limits);
 }
 
-test('CONFIG SET changes the classes that it names, and refuses what Redis refuses', () => {
+test('CONFIG SET changes only the named classes and rejects the same values as Redis', () => {
   const ours = settings();
   const cases = {
     'wrong number': 'Wrong number of arguments',

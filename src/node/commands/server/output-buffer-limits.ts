@@ -1,7 +1,7 @@
 /**
- * `client-output-buffer-limit`: for each class of clients what may wait for one of them, at most and for so many
- * seconds, as in `normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60`. There is no
- * class `slave` here: replicas read the log.
+ * Parses and updates the `client-output-buffer-limit` setting. For each client class, it has a hard limit, a soft limit
+ * and the seconds for which the soft limit may be exceeded, as in `normal 0 0 0 slave 268435456 67108864 60 pubsub
+ * 33554432 8388608 60`. No client has the class `slave`, because replicas read the log.
  */
 import { bytesOf } from './memory-amount.ts';
 
@@ -11,11 +11,11 @@ export interface OutputBufferLimit {
   readonly softSeconds: number;
 }
 
-/** As MemoryDB's parameters name them, in the order of the text. */
+/** The suffixes of MemoryDB's parameter names, in the order of the values in the setting. */
 const PARTS = ['hard-limit', 'soft-limit', 'soft-seconds'];
 const PARAMETER = /^client-output-buffer-limit-(?<of>normal|slave|pubsub)-(?<part>[a-z-]+)$/;
 
-/** Redis' words for what is wrong with a change; null when nothing is. */
+/** Returns the Redis error message for an invalid change, or null if it is valid. */
 export function outputBufferRule(change: string): string | null {
   const words = wordsOf(change);
   if (words.length % 4 !== 0) return 'Wrong number of arguments in buffer limit configuration.';
@@ -33,7 +33,7 @@ export function outputBufferRule(change: string): string | null {
   return null;
 }
 
-/** `limits` with the classes that `change` names as it has them. */
+/** Returns `limits` with the classes named in `change` replaced by their new values. */
 export function changeOutputBufferLimits(limits: string, change: string): string {
   const words = wordsOf(limits);
   const changed = wordsOf(change);
@@ -46,7 +46,9 @@ export function changeOutputBufferLimits(limits: string, change: string): string
   return words.join(' ');
 }
 
-/** `limits` with the one number that this parameter of MemoryDB's names; null for any other parameter. */
+/**
+ * Returns `limits` with the one value named by this MemoryDB parameter replaced. Returns null for any other parameter.
+ */
 export function setOutputBufferLimit(limits: string, name: string, value: string): string | null {
   const { of, part } = PARAMETER.exec(name)?.groups ?? {};
   const place = PARTS.indexOf(part);

@@ -1,4 +1,7 @@
-/** ROLE: primary or replica, and how far the log has come. Offsets are indexes of the transaction log. */
+/**
+ * Implements ROLE, which reports whether this member is a primary or a replica. Replication offsets are indexes in the
+ * transaction log.
+ */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ node, reply }: CommandContext): void {
@@ -29,7 +32,7 @@ export const role: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '2.8.12',
-  summary: 'Whether this member is primary or replica, and of whom.',
+  summary: "Returns this member's role and replication offset, with its replicas or its primary.",
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],

@@ -1,6 +1,6 @@
 /**
- * SAVE, BGSAVE and BGREWRITEAOF, for tests only (process option `enable-test-commands`): suites written for Redis call
- * them. What was acknowledged is on disk anyway.
+ * Implements SAVE, BGSAVE and BGREWRITEAOF as no-ops, because every acknowledged write is already on disk. They exist
+ * only for test suites written for Redis (process option `enable-test-commands`).
  */
 import type { CommandSpec } from '#node/commands/spec.ts';
 
@@ -18,7 +18,7 @@ export const save: CommandSpec = {
   ...SHARED,
   name: 'save',
   arity: 1,
-  summary: 'Does nothing: all is on disk.',
+  summary: 'Does nothing and replies with OK, because acknowledged writes are already on disk.',
   flags: ['no_async_loading', 'admin', 'noscript', 'no_multi'],
   run: ({ reply }) => reply.ok(),
 };
@@ -27,7 +27,8 @@ export const bgsave: CommandSpec = {
   ...SHARED,
   name: 'bgsave',
   arity: -1,
-  summary: 'Does nothing, and says so as Redis says that it has begun.',
+  summary:
+    'Does nothing and replies that a save has started, because acknowledged writes are already on disk.',
   flags: ['no_async_loading', 'admin', 'noscript'],
   arguments: [
     {
@@ -45,7 +46,8 @@ export const bgrewriteaof: CommandSpec = {
   ...SHARED,
   name: 'bgrewriteaof',
   arity: 1,
-  summary: 'Does nothing, for the same reason.',
+  summary:
+    'Does nothing and replies that a rewrite has started, because acknowledged writes are already on disk.',
   flags: ['no_async_loading', 'admin', 'noscript'],
   run: ({ reply }) => reply.simple('Background append only file rewriting started'),
 };

@@ -13,7 +13,7 @@ const commands = new CommandIndex(COMMANDS);
 const statistics = new CommandStatistics(commands.size);
 const DATA = infoData(statistics);
 
-test('a cluster that is to be a Valkey says so as Valkey does', () => {
+test('with the valkey engine, HELLO, LOLWUT and INFO identify the server as Valkey does', () => {
   const host = new TestHost();
   host.engine = engineOf('valkey', '7.2');
   const client = host.connect();
@@ -33,7 +33,7 @@ test('a cluster that is to be a Valkey says so as Valkey does', () => {
   expect(text).not.toContain('redis_mode');
 });
 
-test('HELLO and INFO name a release of the command level that the cluster is to have', () => {
+test('HELLO and INFO report a release of the configured engine version', () => {
   const host = new TestHost();
   host.engine = engineOf('redis', '7.0');
   expect(host.connect().send('HELLO')).toContain(
@@ -43,7 +43,7 @@ test('HELLO and INFO name a release of the command level that the cluster is to 
   expect(text).toContain('redis_version:7.0.15\r\n');
 });
 
-test('INFO states the version, mode and width that test suites ask for', () => {
+test('INFO includes the version, mode and other fields that test suites read', () => {
   const text = renderInfo(DATA, commands, []);
   for (const line of [
     'redis_version:7.2.4',
@@ -66,7 +66,7 @@ test('INFO states the version, mode and width that test suites ask for', () => {
   expect(text).not.toContain('# Commandstats');
 });
 
-test('MEMORY STATS and INFO say the same of fragmentation', () => {
+test('MEMORY STATS and INFO report the same fragmentation', () => {
   const client = new TestHost().connect();
   const stats = client.send('MEMORY', 'STATS').split('\r\n');
   const info = client.send('INFO', 'memory');
@@ -85,7 +85,7 @@ test('MEMORY STATS and INFO say the same of fragmentation', () => {
   }
 });
 
-test('INFO shows the sections asked for, in its own order', () => {
+test('INFO returns the requested sections in a fixed order', () => {
   statistics.calls[commands.byName('get')?.id ?? 0] = 4;
   statistics.microseconds[commands.byName('get')?.id ?? 0] = 10;
   statistics.countError('WRONGTYPE');
@@ -100,7 +100,7 @@ test('INFO shows the sections asked for, in its own order', () => {
   expect(all.match(/# \w+/g)).toHaveLength(14);
 });
 
-test('INFO of a replica names its primary', () => {
+test('INFO on a replica reports its primary', () => {
   const replication = {
     ...DATA.replication,
     role: 'replica',
@@ -113,7 +113,7 @@ test('INFO of a replica names its primary', () => {
   );
 });
 
-test('bytes are shown as Redis shows them', () => {
+test('byte counts are formatted as in Redis', () => {
   expect([0, 1023, 1024, 1_572_864, 5e12].map(humanBytes)).toEqual([
     '0B',
     '1023B',
@@ -123,7 +123,7 @@ test('bytes are shown as Redis shows them', () => {
   ]);
 });
 
-test('one range covers the key specs of a command as far as it can', () => {
+test('the legacy key range covers the key specs if one range can', () => {
   const range = (
     last: number,
     index: number,
@@ -140,7 +140,7 @@ test('one range covers the key specs of a command as far as it can', () => {
   expect(legacyRange([range(0, 1), range(0, 4)])).toEqual({ first: 0, last: 0, step: 0 });
 });
 
-test('COMMAND COUNT, LIST and DOCS agree about the commands there are', () => {
+test('COMMAND COUNT, LIST and DOCS report the same set of commands', () => {
   const client = new TestHost().connect();
   expect(client.send('command', 'count')).toBe(`:${COMMANDS.length}\r\n`);
   const listed = client.send('command', 'list');
@@ -153,7 +153,7 @@ test('COMMAND COUNT, LIST and DOCS agree about the commands there are', () => {
   );
 });
 
-test('COMMAND DOCS tells what the specs say', () => {
+test('COMMAND DOCS returns the documentation in the command spec', () => {
   const client = new TestHost().connect();
   client.send('hello', 3);
   expect(client.send('command', 'docs', 'ECHO')).toBe(
@@ -173,7 +173,7 @@ test('SET is a read of its key only with GET', () => {
   );
 });
 
-test('ACL shows users without their digests, and changes none', () => {
+test('ACL lists users without password hashes and cannot change them', () => {
   const host = new TestHost([
     OPEN_USER,
     { ...OPEN_USER, name: 'app', noPassword: false, passwordSha256: ['f'.repeat(64)] },
@@ -190,7 +190,7 @@ test('ACL shows users without their digests, and changes none', () => {
   }
 });
 
-test('ACL LOG tells what was refused', () => {
+test('ACL LOG reports a denied login and can be reset', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('auth', 'nobody', 'x');
@@ -203,7 +203,7 @@ test('ACL LOG tells what was refused', () => {
   expect(client.send('acl', 'log')).toBe('*0\r\n');
 });
 
-test('TIME is the shard time', () => {
+test('TIME returns the shard time', () => {
   const host = new TestHost();
   host.nowMs = 1_700_000_000_123;
   expect(host.connect().send('time')).toBe('*2\r\n$10\r\n1700000000\r\n$6\r\n123000\r\n');

@@ -1,8 +1,8 @@
 /**
- * The parameters of a member, under Redis' old and new names and with its defaults. Those of `spec.parameters` that
- * have an effect come from the log; CONFIG SET, for tests alone, sets all of them. Most are only kept, so that suites
- * written for Redis can set them; those that say how OBJECT ENCODING answers go to `Keyspace.limits`, others to who
- * needs them when they change. Names that are not in the table are kept as they come.
+ * Holds a member's settings under their old and new Redis names, with the Redis defaults. The `spec.parameters` that
+ * have an effect arrive through the log; the test-only CONFIG SET can set any setting. Most settings are only stored,
+ * so that test suites written for Redis can set them. Encoding thresholds are copied to `Keyspace.limits`, and other
+ * settings are passed to their consumers when they change. Unknown names are stored unchanged.
  */
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
 import { bytesOf } from './memory-amount.ts';
@@ -30,12 +30,12 @@ type Kind =
 
 const PERCENTILES = 'latency-tracking-info-percentiles';
 
-/** Least and most of a number or of bytes, as Redis has them. */
+/** The minimum and maximum of a number or size, as in Redis. */
 type Bounds = readonly [least: number, most: number | bigint];
 const INT: Bounds = [0, 2_147_483_647];
 const MOST = 9_223_372_036_854_775_807n;
 
-/** Of each setting its kind, its default and, unless they are 0 and the highest 64-bit integer, its bounds. */
+/** Each setting's kind, default and bounds. Omitted bounds are 0 and the maximum 64-bit integer. */
 const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'acllog-max-len': ['number', '128'],
   activedefrag: ['switch', 'no'],
@@ -111,7 +111,7 @@ const DEFAULTS: Readonly<Record<string, readonly [Kind, string, Bounds?]>> = {
   'zset-max-listpack-value': ['bytes', '64'],
 };
 
-/** Other names, with what they are called in the table. */
+/** Maps each alias to its canonical name. */
 const ALIASES: Readonly<Record<string, string>> = {
   'hash-max-ziplist-entries': 'hash-max-listpack-entries',
   'hash-max-ziplist-value': 'hash-max-listpack-value',
@@ -138,7 +138,7 @@ const LIMITS = {
   'zset-max-listpack-value': 'zsetMaxListpackValue',
 } as const satisfies Record<string, keyof EncodingLimits>;
 
-/** Set at the start of a process alone. */
+/** Settings that can be set only at process start. */
 const IMMUTABLE = new Set(['cluster-enabled', 'databases', 'enable-debug-command', 'io-threads']);
 
 export class ServerSettings {
@@ -148,58 +148,58 @@ export class ServerSettings {
   maxmemoryBytes = 0;
   /** `hll-sparse-max-bytes`. */
   mostSparseBytes = 0;
-  /** `notify-keyspace-events`, whose text leaves out some. */
+  /** `notify-keyspace-events` as a bit mask. The text form omits some classes. */
   eventClasses = 0;
   readonly #limits: EncodingLimits;
   readonly #values = new Map<string, string>();
   #given: ReadonlyMap<string, string> = new Map();
 
-  /** @param limits changed with the settings of the same names. */
+  /** @param limits updated whenever the setting of the same name changes. */
   constructor(limits: EncodingLimits) {
     this.#limits = limits;
     for (const [name, [, value]] of Object.entries(DEFAULTS)) this.#values.set(name, value);
     this.#derive();
   }
 
-  /** What is asked for with each command. */
+  /** Caches the values that commands read on every call. */
   #derive(): void {
     this.longestStringBytes = Math.min(this.number('proto-max-bulk-len'), LONGEST_BYTES);
     this.maxmemoryBytes = this.number('maxmemory');
     this.mostSparseBytes = this.number('hll-sparse-max-bytes');
   }
 
-  /** All names, the other ones included. */
+  /** Returns all setting names, including aliases. */
   names(): readonly string[] {
     return [...this.#values.keys(), ...Object.keys(ALIASES)];
   }
 
-  /** The name that the table has for `name`, in any case. */
+  /** Returns the canonical name for `name`, ignoring case. */
   canonical(name: string): string {
     const lower = name.toLowerCase();
     return Object.hasOwn(ALIASES, lower) ? ALIASES[lower] : lower;
   }
 
-  /** '' when there is no such setting. */
+  /** Returns the value, or '' if the setting does not exist. */
   get(name: string): string {
     return this.#values.get(this.canonical(name)) ?? '';
   }
 
-  /** The value of a setting that counts something, bytes among it. */
+  /** Returns the value of a numeric or size setting. */
   number(name: string): number {
     return Number(this.get(name));
   }
 
-  /** How much of its replies a client may leave unread. */
+  /** The output buffer limit for normal clients. */
   get replyLimit(): OutputBufferLimit {
     return outputBufferLimitOf(this.get(OUTPUT_BUFFERS), 'normal');
   }
 
-  /** What may wait for a subscriber. */
+  /** The output buffer limit for subscribers. */
   get subscriberLimit(): OutputBufferLimit {
     return outputBufferLimitOf(this.get(OUTPUT_BUFFERS), 'pubsub');
   }
 
-  /** Redis' words for the rule that `value` breaks; null when it may be set. */
+  /** Returns the Redis error message if `value` is invalid for the setting, otherwise null. */
   ruleBroken(name: string, value: string): string | null {
     const canonical = this.canonical(name);
     if (IMMUTABLE.has(canonical)) return "can't set immutable config";
@@ -226,7 +226,7 @@ export class ServerSettings {
     }
   }
 
-  /** Takes over parameters that were given to all members; what has not changed since the last time stays as it is. */
+  /** Applies the cluster-wide parameters. A parameter that is unchanged since the last call keeps its current value. */
   give(parameters: ReadonlyMap<string, string>): void {
     for (const [name, value] of parameters) {
       if (this.#given.get(name) !== value) this.set(name, value);
@@ -234,7 +234,7 @@ export class ServerSettings {
     this.#given = parameters;
   }
 
-  /** Sets what {@link ruleBroken} has allowed. */
+  /** Sets a value that {@link ruleBroken} has accepted. */
   set(name: string, value: string): void {
     const canonical = this.canonical(name);
     const buffers = setOutputBufferLimit(this.get(OUTPUT_BUFFERS), canonical, value);

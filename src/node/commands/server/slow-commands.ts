@@ -1,6 +1,6 @@
 /**
- * What took long: SLOWLOG and the events of LATENCY. Asking the clock costs about as much as a small command, so of
- * commands whose work is always little only some are timed, unless the thresholds are that low.
+ * Records slow commands for SLOWLOG and LATENCY. Reading the clock costs about as much as a small command, so commands
+ * that always do little work are only sampled, unless a threshold is low enough to catch them.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -8,10 +8,10 @@ import { LatencyEvents } from './latency-events.ts';
 import type { ServerSettings } from './settings.ts';
 import { SlowLog, wordsOf } from './slow-log.ts';
 
-/** Below this threshold every command is timed. */
+/** If a threshold is below this, every command is timed. */
 const LONG_MS = 10;
 
-/** Who sent the command. */
+/** The client that sent the command. */
 interface Sender {
   readonly remoteAddress: string;
   readonly clientName: string;
@@ -20,11 +20,11 @@ interface Sender {
 export class SlowCommands {
   readonly log = new SlowLog();
   readonly events = new LatencyEvents();
-  /** Every command is to be timed, not only those that may do much. */
+  /** True if every command must be timed, not only those that may be slow. */
   timesAll = false;
-  /** Those that took at least so long are to be {@link note}d. */
+  /** Commands that take at least this long must be passed to {@link note}. */
   leastMs = LONG_MS;
-  /** Infinite for never. */
+  /** The slow log threshold. Infinity disables the slow log. */
   #loggedFromMs = LONG_MS;
 
   settingsChanged(settings: ServerSettings): void {
@@ -37,7 +37,7 @@ export class SlowCommands {
     this.timesAll = this.leastMs < LONG_MS;
   }
 
-  /** A command took `durationMs`, and is over at `nowMs` of the wall clock. */
+  /** Records a command that took `durationMs` and ended at wall-clock time `nowMs`. */
   note(
     entry: CommandEntry,
     args: Arguments,

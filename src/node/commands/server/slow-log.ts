@@ -1,11 +1,16 @@
-/** SLOWLOG: the last commands that took long, newest first. Each costs little, however much was sent. */
+/**
+ * Stores the entries of SLOWLOG: the most recent slow commands, newest first. Arguments are truncated, so each entry is
+ * small.
+ */
 import { utf8 } from '#base/bytes.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 
-/** Most arguments kept of one command; the last of them then says how many there were. */
+/**
+ * The maximum number of arguments stored per command. If there are more, the last one reports how many were omitted.
+ */
 const MOST_ARGUMENTS = 32;
-/** Most bytes kept of one argument. */
+/** The maximum number of bytes stored per argument. */
 const MOST_BYTES = 128;
 
 const REDACTED = utf8('(redacted)');
@@ -35,7 +40,7 @@ export class SlowLog {
     if (this.#entries.length > this.mostEntries) this.#entries.length = this.mostEntries;
   }
 
-  /** The newest `count`. */
+  /** Returns the newest `count` entries. */
   newest(count: number): readonly SlowCommand[] {
     return this.#entries.slice(0, count);
   }
@@ -45,7 +50,7 @@ export class SlowLog {
   }
 }
 
-/** A command line as logs may keep it: cut, and without secrets. */
+/** Copies a command's arguments for logging, truncated and with secrets redacted. */
 export function wordsOf(spec: Pick<CommandSpec, 'hides'>, args: Arguments): Uint8Array[] {
   const { count } = args;
   const words: Uint8Array[] = [];

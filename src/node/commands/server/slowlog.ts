@@ -1,4 +1,4 @@
-/** SLOWLOG: the last commands that took long on this member. */
+/** Implements SLOWLOG, which reports the most recent slow commands on this member. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -42,8 +42,8 @@ const get: CommandSpec = {
   ...SHARED,
   name: 'get',
   arity: -2,
-  summary: 'The last slow commands, newest first.',
-  complexity: 'O(N), N = commands shown',
+  summary: 'Returns the most recent slow commands, newest first.',
+  complexity: 'O(N), N = entries returned',
   tips: ['request_policy:all_nodes', 'nondeterministic_output'],
   arguments: [{ name: 'count', type: 'integer', flags: ['optional'] }],
   run: runGet,
@@ -53,7 +53,7 @@ const length: CommandSpec = {
   ...SHARED,
   name: 'len',
   arity: 2,
-  summary: 'How many slow commands are kept now.',
+  summary: 'Counts the entries in the slow log.',
   complexity: 'O(1)',
   tips: ['request_policy:all_nodes', 'response_policy:agg_sum', 'nondeterministic_output'],
   run: ({ node, reply }) => reply.integer(node.slowCommands.log.length),
@@ -63,8 +63,8 @@ const reset: CommandSpec = {
   ...SHARED,
   name: 'reset',
   arity: 2,
-  summary: 'Forgets the slow commands.',
-  complexity: 'O(N), N = commands kept',
+  summary: 'Empties the slow log.',
+  complexity: 'O(N), N = entries',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   run: ({ node, reply }) => {
     node.slowCommands.log.clear();
@@ -79,12 +79,12 @@ const help = helpOf({
   categories: [],
   lines: [
     'GET [<count>]',
-    '    The last slow commands, newest first: 10 unless told otherwise, -1 for all. Of each',
-    '    its number, when it ran, microseconds, its arguments, address and name of the client.',
+    '    Return the most recent slow commands, newest first (default: 10; -1 for all). Each entry has',
+    '    an ID, a timestamp, the duration in microseconds, the arguments, and the client address and name.',
     'LEN',
-    '    How many are kept now.',
+    '    Count the entries in the slow log.',
     'RESET',
-    '    Forgets them.',
+    '    Empty the slow log.',
   ],
 });
 
@@ -93,8 +93,8 @@ export const slowlog: CommandSpec = {
   arity: -2,
   group: 'server',
   since: '2.2.12',
-  summary: 'Commands that took long.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that read and clear the log of slow commands.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -17,7 +17,7 @@ test('without enable-test-commands CONFIG and DEBUG are unknown commands', () =>
   expect(client.send('SCRIPT', 'FLUSH', 'ASYNC')).toBe('+OK\r\n');
 });
 
-test('thresholds have an old and a new name, and say what OBJECT ENCODING answers from then on', () => {
+test('encoding thresholds accept old and new names and affect OBJECT ENCODING', () => {
   const client = new TestHost().connect();
   expect(client.send('CONFIG', 'SET', 'zset-max-ziplist-entries', '2')).toBe('+OK\r\n');
   expect(client.send('CONFIG', 'GET', 'zset-max-*-entries')).toBe(
@@ -32,7 +32,7 @@ test('thresholds have an old and a new name, and say what OBJECT ENCODING answer
   expect(client.send('OBJECT', 'ENCODING', 'h')).toBe('$8\r\nlistpack\r\n');
 });
 
-test('CONFIG SET sets all or nothing, in the words of Redis', () => {
+test('CONFIG SET applies all settings or none, with the Redis error messages', () => {
   const client = new TestHost().connect();
   const set = (...words: string[]): string => client.send('CONFIG', 'SET', ...words);
   const value = (name: string): string | undefined =>
@@ -57,7 +57,7 @@ test('CONFIG SET sets all or nothing, in the words of Redis', () => {
   expect(value('something-else')).toBe('kept');
 });
 
-test('proto-max-bulk-len holds for connections that are open', () => {
+test('proto-max-bulk-len applies to connections that are already open', () => {
   const client = new TestHost().connect();
   const mib = 1024 * 1024;
   expect(client.send('CONFIG', 'SET', 'proto-max-bulk-len', '1kb')).toMatch(
@@ -72,7 +72,7 @@ test('proto-max-bulk-len holds for connections that are open', () => {
   expect(client.send('SET', 'k', 'v'.repeat(mib + 1))).toMatch('invalid bulk length');
 });
 
-test('DEBUG DIGEST-VALUE is about contents, not names or how they are kept', () => {
+test('DEBUG DIGEST-VALUE depends on the content, not on the key name or encoding', () => {
   const client = new TestHost().connect();
   for (const key of ['{k}a', '{k}b']) {
     client.send('ZADD', `${key}z`, '1', 'a', '2.5', 'b');
@@ -97,7 +97,7 @@ test('DEBUG DIGEST-VALUE is about contents, not names or how they are kept', () 
   expect(digest('none')).toBe(`*1\r\n+${'0'.repeat(40)}\r\n`);
 });
 
-test('DEBUG: what suites for Redis ask for', () => {
+test('DEBUG supports the subcommands that Redis test suites use', () => {
   const client = new TestHost().connect();
   const debug = (...words: string[]): string => client.send('DEBUG', ...words);
   expect(debug('DIGEST')).toBe(`+${'0'.repeat(40)}\r\n`);
@@ -118,7 +118,7 @@ test('DEBUG: what suites for Redis ask for', () => {
   expect(debug('RELOAD')).toMatch(/^-ERR This member cannot rebuild/);
 });
 
-test('MEMORY USAGE says what a key takes, more for more', () => {
+test('MEMORY USAGE reports a size that grows with the value', () => {
   const client = new TestHost().connect();
   client.send('SET', 's', 'x'.repeat(1000));
   const small = Number(client.send('MEMORY', 'USAGE', 's').slice(1));
@@ -132,7 +132,7 @@ test('MEMORY USAGE says what a key takes, more for more', () => {
   expect(client.send('MEMORY', 'USAGE', 's', 'SAMPLES', '-1')).toBe('-ERR syntax error\r\n');
 });
 
-test('no string is longer than memory can hold it, whatever CONFIG SET says', () => {
+test('the maximum string length applies even if proto-max-bulk-len is set higher', () => {
   const client = new TestHost().connect();
   expect(client.send('CONFIG', 'SET', 'proto-max-bulk-len', '10gb')).toBe('+OK\r\n');
   for (const offset of [2 ** 31 - 1, 2 ** 32]) {

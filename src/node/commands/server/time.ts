@@ -1,4 +1,4 @@
-/** TIME: seconds and microseconds by the shard (rule W8). */
+/** Implements TIME, which returns the shard time in seconds and microseconds (rule W8). */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, node }: CommandContext): void {
@@ -14,7 +14,7 @@ export const time: CommandSpec = {
   arity: 1,
   group: 'server',
   since: '2.6.0',
-  summary: "Seconds and microseconds on this server's clock.",
+  summary: 'Returns the shard time as Unix seconds and microseconds.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
   categories: [],

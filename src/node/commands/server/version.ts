@@ -1,6 +1,6 @@
-/** What clients are told that they talk to: the engine and the command level of the cluster, as that engine says it. */
+/** Maps the cluster's engine (Redis or Valkey) and command level to the name and version reported to clients. */
 
-/** Of Redis and Valkey, a release for each command level. */
+/** The Redis release reported for each command level. */
 const REDIS_RELEASES = {
   '6.2': '6.2.14',
   '7.0': '7.0.15',
@@ -8,16 +8,16 @@ const REDIS_RELEASES = {
   '7.2': '7.2.4',
   '7.3': '7.3.0',
 } as const;
-/** Valkey began with 7.2, and names the Redis that it came from ever since. */
+/** Valkey was forked from Redis 7.2, and always reports that as its Redis version. */
 const VALKEY_RELEASE = '7.2.6';
 
 export type CommandLevel = keyof typeof REDIS_RELEASES;
 
 export interface EngineIdentity {
   readonly name: 'redis' | 'valkey';
-  /** Its own version. */
+  /** The engine's own version. */
   readonly version: string;
-  /** The Redis that clients may take it for. */
+  /** The compatible Redis version. */
   readonly redisVersion: string;
 }
 

@@ -1,11 +1,8 @@
-/** Going to a key that must hold a set. */
+/** Helpers for set commands that look up a set, test membership and write its members. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/**
- * Goes to the set that argument `keyAt` names. 'refused': the key holds another type, and the error has been
- * written.
- */
+/** Looks up the set named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */
 export function findSet(context: CommandContext, keyAt: number): 'found' | 'none' | 'refused' {
   const { args, keyspace } = context;
   const type = keyspace.find(args.bytes, args.start(keyAt), args.end(keyAt));
@@ -15,12 +12,12 @@ export function findSet(context: CommandContext, keyAt: number): 'found' | 'none
   return 'refused';
 }
 
-/** Is argument `i` a member of the set found last? */
+/** Returns true if argument `i` is a member of the most recently found set. */
 export function hasMember({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.sets.has(args.bytes, args.start(i), args.end(i));
 }
 
-/** Writes all members of the set found last as a set. */
+/** Writes all members of the most recently found set as a set reply. */
 export function replyAllMembers({ keyspace, reply }: CommandContext): void {
   const { sets } = keyspace;
   reply.set(sets.size);

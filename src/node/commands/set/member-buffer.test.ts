@@ -12,7 +12,7 @@ function contents(buffer: MemberBuffer): string[] {
   return found;
 }
 
-test('it holds what a set would hold, in the order in which members came', () => {
+test('the buffer behaves like a set and preserves insertion order', () => {
   const buffer = new MemberBuffer();
   for (let seed = 1; seed <= 10; seed++) {
     const random = new Prng(seed);
@@ -34,7 +34,7 @@ test('it holds what a set would hold, in the order in which members came', () =>
   }
 });
 
-test('what is appended is not looked for', () => {
+test('append does not check for duplicates', () => {
   const buffer = new MemberBuffer();
   buffer.clear({ keyspace: { random: new Prng(1) }, session: { limits: { replyBytes: 1 << 30 } } });
   const bytes = fromLatin1('abc');

@@ -1,17 +1,18 @@
 /**
- * Members that a command has gathered, copied out of the keyspace: a result whose size is not known before it
- * is whole, and which may be stored where one of its sources was. Kept and used again; large ones are given back.
+ * A reusable buffer for members that a command copies out of the keyspace. It holds a result whose size is not known in
+ * advance and which may overwrite one of its source keys. Large buffers are freed after use.
  *
- * Members lie one after the other in one buffer; `#starts[i]` and `#ends[i]` say where, an end of -1 that it was
- * taken out again. {@link add} and {@link remove} find equal ones by an open-addressing table of places in these
- * (plus 1), which {@link append} leaves alone: a gathering uses the one or the others.
+ * Members are stored consecutively in one byte buffer. `#starts[i]` and `#ends[i]` give their offsets, and an end of -1
+ * marks a removed member. {@link add} and {@link remove} find equal members through an open-addressing table of these
+ * indexes (plus 1). {@link append} does not update that table, so one result must use either `append` or `add` and
+ * `remove`.
  */
 import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
 import { halfSipHash } from '#node/data/half-sip-hash.ts';
 
 const INITIAL_MEMBERS = 64;
-/** A larger table or buffer is given back by {@link MemberBuffer.clear}. */
+/** {@link MemberBuffer.clear} frees a table or buffer that is larger than this. */
 const KEPT_MEMBERS = 4096;
 const KEPT_BYTES = 64 * 1024;
 /** Memory of one member besides its content: its position, its hash, and its score and rank in the caller's arrays. */
@@ -24,11 +25,11 @@ interface Context {
 }
 
 export class MemberBuffer {
-  /** Members that are in. */
+  /** The number of members currently in the buffer. */
   count = 0;
-  /** Where the last {@link add} put its member or found it. */
+  /** The index at which the last {@link add} stored or found its member. */
   place = 0;
-  /** More than may be gathered was to be added: the command must answer with an error. */
+  /** True if the result exceeded the size limit. The command must reply with an error. */
   overflowed = false;
   #used = 0;
   #mostBytes = 0;
@@ -41,27 +42,27 @@ export class MemberBuffer {
   #key0 = 0;
   #key1 = 0;
 
-  /** What the members' places point into. */
+  /** The bytes that the members' offsets refer to. */
   get bytes(): Uint8Array {
     return this.#bytes.bytes;
   }
 
-  /** Length of all members together, including those that were removed again. */
+  /** The total length of all members, including removed ones. */
   get byteLength(): number {
     return this.#bytes.length;
   }
 
-  /** Places used, those of members that were taken out again included. */
+  /** The number of indexes used, including those of removed members. */
   get places(): number {
     return this.#used;
   }
 
-  /** Where the member of this place starts in `bytes`. */
+  /** Returns the offset in `bytes` at which the member with this index starts. */
   start(place: number): number {
     return this.#starts[place];
   }
 
-  /** Where it ends; -1 when it was taken out again. */
+  /** Returns the member's end offset, or -1 if it was removed. */
   end(place: number): number {
     return this.#ends[place];
   }
@@ -94,7 +95,7 @@ export class MemberBuffer {
     this.#hashed = false;
   }
 
-  /** Puts in source[start, end), which must not be in. */
+  /** Adds source[start, end), which must not be present. */
   append(source: Uint8Array, start: number, end: number): void {
     if (
       this.overflowed ||
@@ -110,7 +111,7 @@ export class MemberBuffer {
     this.count++;
   }
 
-  /** Puts in source[start, end) if it is not in; true when it was not. */
+  /** Adds source[start, end) unless it is present. Returns true if it was added. */
   add(source: Uint8Array, start: number, end: number): boolean {
     const hash = halfSipHash(source, start, end, this.#key0, this.#key1);
     this.place = this.#find(source, start, end, hash);
@@ -124,7 +125,7 @@ export class MemberBuffer {
     return true;
   }
 
-  /** Takes out source[start, end) if it is in. */
+  /** Removes source[start, end) if it is present. */
   remove(source: Uint8Array, start: number, end: number): void {
     const hash = halfSipHash(source, start, end, this.#key0, this.#key1);
     const place = this.#find(source, start, end, hash);
@@ -133,7 +134,7 @@ export class MemberBuffer {
     this.count--;
   }
 
-  /** The place of source[start, end), -1 when it is not in. */
+  /** Returns the index of source[start, end), or -1 if it is absent. */
   #find(source: Uint8Array, start: number, end: number, hash: number): number {
     const mask = this.#slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {

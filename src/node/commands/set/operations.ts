@@ -1,7 +1,7 @@
 /**
- * Intersection, union and difference of several sets: what SINTER, SUNION, SDIFF and their kin have in common.
- * The keys are looked up first, so that a wrong type is an error whatever the others hold; then members are
- * gathered in one buffer, and replied with or stored.
+ * Computes the intersection, union and difference of sets for SINTER, SUNION, SDIFF and their variants. All keys are
+ * looked up first, so a wrong type is an error regardless of the other keys. The members are then collected in one
+ * buffer and returned or stored.
  */
 import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/notify.ts';
@@ -12,7 +12,7 @@ import { MemberBuffer } from './member-buffer.ts';
 
 export type SetOperation = 'intersection' | 'union' | 'difference';
 
-/** What is told of each. */
+/** The keyspace event emitted when each operation stores its result. */
 const STORED = {
   intersection: 'sinterstore',
   union: 'sunionstore',
@@ -22,12 +22,12 @@ const STORED = {
 const KEPT_SOURCES = 256;
 
 const members = new MemberBuffer();
-/** Of each source: the record of its key, 0 when it is not there, and its size. */
+/** For each source: the record of its key (0 if it does not exist) and its size. */
 let records = new Int32Array(KEPT_SOURCES);
 let sizes = new Int32Array(KEPT_SOURCES);
 let sourceCount = 0;
 
-/** SINTER, SUNION and SDIFF: the keys from argument 1 on; replies with the members. */
+/** Runs SINTER, SUNION or SDIFF on the keys starting at argument 1 and replies with the members. */
 export function replyWithMembers(context: CommandContext, operation: SetOperation): void {
   const { reply } = context;
   if (!findSources(context, 1, context.args.count)) return;
@@ -46,7 +46,10 @@ function replyGathered({ reply }: CommandContext): void {
   }
 }
 
-/** SINTERSTORE, SUNIONSTORE and SDIFFSTORE: the keys from argument 2 on; the members become the key of argument 1. */
+/**
+ * Runs SINTERSTORE, SUNIONSTORE or SDIFFSTORE on the keys starting at argument 2 and stores the result in the key in
+ * argument 1.
+ */
 export function storeMembers(context: CommandContext, operation: SetOperation): void {
   if (!findSources(context, 2, context.args.count)) return;
   gather(context, operation);
@@ -72,8 +75,8 @@ function storeGathered(context: CommandContext, operation: SetOperation): void {
 }
 
 /**
- * SINTERCARD: how many members the sets of arguments `from` to `to` (exclusive) share, counted up to `limit`
- * (0: all); -1 with the error written.
+ * Counts the members common to the sets in arguments `from` to `to` (exclusive), up to `limit` (0 means no limit).
+ * Returns -1 after writing an error.
  */
 export function countShared(
   context: CommandContext,
@@ -93,7 +96,7 @@ export function countShared(
   return count;
 }
 
-/** Looks up the keys of arguments `from` to `to` (exclusive); false with the error written. */
+/** Looks up the keys in arguments `from` to `to` (exclusive). Returns false after writing an error. */
 function findSources(context: CommandContext, from: number, to: number): boolean {
   const { keyspace } = context;
   sourceCount = to - from;
@@ -142,8 +145,8 @@ function gatherUnion({ keyspace }: CommandContext): void {
 }
 
 /**
- * Asks for each member of the first set whether the others have it, or, when that is more work, takes all
- * members of the others out of the first.
+ * Uses the cheaper of two algorithms: look up each member of the first set in the others, or copy the first set and
+ * remove all members of the others.
  */
 function gatherDifference(context: CommandContext): void {
   const { sets } = context.keyspace;
@@ -156,7 +159,7 @@ function gatherDifference(context: CommandContext): void {
     others++;
     otherSizes += sizes[i];
   }
-  // most members are found early, so that fewer are asked for
+  // Halve the estimate, because lookups stop at the first set that has the member.
   const asks = (sizes[0] * others) / 2;
   const takesOut = asks > sizes[0] + otherSizes;
   sets.open(records[0]);
@@ -174,7 +177,7 @@ function gatherDifference(context: CommandContext): void {
   }
 }
 
-/** Puts the smallest set first; false when one of them is empty. */
+/** Moves the smallest set to the front. Returns false if any set is empty. */
 function smallestFirst(): boolean {
   let smallest = 0;
   for (let i = 0; i < sourceCount; i++) {
@@ -187,7 +190,7 @@ function smallestFirst(): boolean {
   return true;
 }
 
-/** Is the member at which the first set stands in all others? */
+/** Returns true if the current member of the first set is in all other sets. */
 function inAllOthers({ keyspace }: CommandContext): boolean {
   const { sets } = keyspace;
   const { member } = sets;
@@ -197,7 +200,7 @@ function inAllOthers({ keyspace }: CommandContext): boolean {
   return true;
 }
 
-/** Is the member at which the first set stands in any other? */
+/** Returns true if the current member of the first set is in any other set. */
 function inAnyOther({ keyspace }: CommandContext): boolean {
   const { sets } = keyspace;
   const { member } = sets;

@@ -1,4 +1,4 @@
-/** SADD: adds members to a set. */
+/** Implements SADD, which adds members to a set. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
@@ -23,7 +23,7 @@ export const sadd: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Adds members and counts the new ones.',
+  summary: 'Adds members to a set and returns the number that are new.',
   complexity: 'O(N), N = members given',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['set', 'write'],

@@ -1,4 +1,4 @@
-/** SCARD: how many members there are. */
+/** Implements SCARD, which counts the members of a set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
 
@@ -13,7 +13,7 @@ export const scard: CommandSpec = {
   arity: 2,
   group: 'set',
   since: '1.0.0',
-  summary: 'How many members a set has.',
+  summary: 'Counts the members of a set.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'set'],

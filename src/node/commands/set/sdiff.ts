@@ -1,4 +1,4 @@
-/** SDIFF: the members of the first set that no other has. */
+/** Implements SDIFF, which returns the members of the first set that are in none of the other sets. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyWithMembers } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const sdiff: CommandSpec = {
   arity: -2,
   group: 'set',
   since: '1.0.0',
-  summary: 'What the first set has and no other.',
-  complexity: 'O(N), N = members of all',
+  summary: 'Returns the members of the first set that are in none of the other sets.',
+  complexity: 'O(N), N = members of all sets',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

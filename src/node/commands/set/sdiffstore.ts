@@ -1,4 +1,4 @@
-/** SDIFFSTORE: makes a key of the members of the first set that no other has. */
+/** Implements SDIFFSTORE, which stores the difference of sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { storeMembers } from './operations.ts';
 
@@ -11,8 +11,9 @@ export const sdiffstore: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Makes a set of what the first set has and no other.',
-  complexity: 'O(N), N = members of all',
+  summary:
+    'Stores the members of the first set that are in none of the other sets in a destination key.',
+  complexity: 'O(N), N = members of all sets',
   flags: ['write', 'denyoom'],
   categories: ['set', 'write'],
   keys: [

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 
-/** The bulk strings of a flat reply. */
+/** Returns the bulk strings of a flat reply. */
 function items(reply: string): string[] {
   const lines = reply.split('\r\n');
   return lines.filter((_, i) => i > 0 && /^\$\d/.test(lines[i - 1]));
@@ -12,11 +12,11 @@ function isIn(sets: readonly ReadonlySet<string>[], member: string): boolean {
   return sets.some((set) => set.has(member));
 }
 
-test('intersection, union and difference are those of plain sets', () => {
+test('intersection, union and difference match a reference model', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const engine = new Engine();
     const random = new Prng(seed);
-    // a large first set and many small others is where a difference is found the other way
+    // A large first set with many small others exercises the second difference algorithm.
     const sets = Array.from({ length: 1 + random.below(seed % 5 === 0 ? 40 : 5) }, (_, at) => {
       const size = at === 0 ? random.below(300) : random.below(seed % 2 === 0 ? 20 : 300);
       return new Set(Array.from({ length: size }, () => `m${random.below(400)}`));
@@ -48,7 +48,7 @@ test('intersection, union and difference are those of plain sets', () => {
   }
 });
 
-test('a result may be stored where a source was, and takes away the expiry and whatever was there', () => {
+test("a stored result can overwrite a source, and replaces the destination's value and expiry", () => {
   const engine = new Engine();
   engine.call('SADD', '{s}a', '1', '2');
   engine.call('SADD', '{s}b', '2', '3');
@@ -62,7 +62,7 @@ test('a result may be stored where a source was, and takes away the expiry and w
   expect(engine.call('TYPE', '{s}a')).toBe('+set\r\n');
 });
 
-test('SRANDMEMBER draws without repetition, or with it when the count is negative', () => {
+test('SRANDMEMBER returns distinct members, and allows repeats if the count is negative', () => {
   const engine = new Engine();
   for (let i = 0; i < 20; i++) engine.call('SADD', 's', `m${i}`);
   for (const count of ['3', '15']) {
@@ -78,7 +78,7 @@ test('SRANDMEMBER draws without repetition, or with it when the count is negativ
   expect(items(engine.call('SRANDMEMBER', 's', '-50')).length).toBe(50);
 });
 
-test('W9: SRANDMEMBER does not fill the memory', () => {
+test('W9: SRANDMEMBER rejects a count that would exhaust memory', () => {
   const engine = new Engine();
   engine.call('SADD', 's', 'm');
   expect(engine.call('SRANDMEMBER', 's', '-4611686018427387903')).toBe(
@@ -86,7 +86,7 @@ test('W9: SRANDMEMBER does not fill the memory', () => {
   );
 });
 
-test('SPOP takes each member once, and the key goes with the last', () => {
+test('SPOP returns each member once and deletes the key with the last member', () => {
   for (const size of [5, 100, 1000]) {
     const engine = new Engine();
     const members = Array.from({ length: size }, (_, i) => `m${i}`);
@@ -102,7 +102,7 @@ test('SPOP takes each member once, and the key goes with the last', () => {
   }
 });
 
-test('every member is about as likely to be taken by SPOP', () => {
+test('SPOP picks each member with about equal probability', () => {
   const times = new Map<string, number>();
   const engine = new Engine([11, 22]);
   for (let i = 0; i < 2000; i++) {
@@ -110,11 +110,11 @@ test('every member is about as likely to be taken by SPOP', () => {
     const [taken] = items(engine.call('SPOP', 's'));
     times.set(taken, (times.get(taken) ?? 0) + 1);
   }
-  // the seed is fixed: 500 are expected, with a deviation of about 20
+  // The seed is fixed. The expected count is 500, with a standard deviation of about 20.
   for (const count of times.values()) expect(Math.abs(count - 500)).toBeLessThan(100);
 });
 
-test('members are a set in RESP3, and what is drawn from them an array', () => {
+test('in RESP3, set results are sets but SRANDMEMBER returns an array', () => {
   const engine = new Engine();
   engine.call('SADD', 's', 'm');
   engine.reply.protocol = 3;
@@ -125,7 +125,7 @@ test('members are a set in RESP3, and what is drawn from them an array', () => {
   expect(engine.call('SPOP', 's')).toBe('_\r\n');
 });
 
-test('SMOVE to the same set only asks, and the key goes with its last member', () => {
+test('SMOVE to the same set only tests membership, and moving the last member deletes the source', () => {
   const engine = new Engine();
   engine.call('SADD', '{s}a', 'm');
   expect(engine.call('SMOVE', '{s}a', '{s}a', 'm')).toBe(':1\r\n');
@@ -135,7 +135,7 @@ test('SMOVE to the same set only asks, and the key goes with its last member', (
   expect(engine.call('SISMEMBER', '{s}b', 'm')).toBe(':1\r\n');
 });
 
-test('a set is an intset to 512 integers, a listpack to 128 short members, a hashtable beyond', () => {
+test('a set is an intset up to 512 integers, a listpack up to 128 short members, and otherwise a hashtable', () => {
   const engine = new Engine();
   const encoding = (): string => engine.call('OBJECT', 'ENCODING', 's').split('\r\n')[1];
   for (let i = 0; i < 512; i++) engine.call('SADD', 's', `${i}`);

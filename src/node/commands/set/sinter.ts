@@ -1,4 +1,4 @@
-/** SINTER: the members that all sets have. */
+/** Implements SINTER, which returns the members that are in all the given sets. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyWithMembers } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const sinter: CommandSpec = {
   arity: -2,
   group: 'set',
   since: '1.0.0',
-  summary: 'What all of these sets have.',
-  complexity: 'O(N*M), N = members of the smallest, M = sets',
+  summary: 'Returns the members that are in all the given sets.',
+  complexity: 'O(N*M), N = members of the smallest set, M = sets',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** SINTERCARD: how many members all sets have, counted up to a limit. */
+/** Implements SINTERCARD, which counts the members that are in all the given sets, up to an optional limit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { countShared } from './operations.ts';
@@ -36,8 +36,8 @@ export const sintercard: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '7.0.0',
-  summary: 'How many members all of these sets have, up to a limit.',
-  complexity: 'O(N*M), N = members of the smallest, M = sets',
+  summary: 'Counts the members that are in all the given sets, up to an optional limit.',
+  complexity: 'O(N*M), N = members of the smallest set, M = sets',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [

@@ -1,4 +1,4 @@
-/** SINTERSTORE: makes a key of the members that all sets have. */
+/** Implements SINTERSTORE, which stores the intersection of sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { storeMembers } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const sinterstore: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Makes a set of what all of these sets have.',
-  complexity: 'O(N*M), N = members of the smallest, M = sets',
+  summary: 'Stores the members that are in all the given sets in a destination key.',
+  complexity: 'O(N*M), N = members of the smallest set, M = sets',
   flags: ['write', 'denyoom'],
   categories: ['set', 'write'],
   keys: [

@@ -1,4 +1,4 @@
-/** SISMEMBER: whether a member is there. */
+/** Implements SISMEMBER, which checks whether a set contains a member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
 
@@ -13,7 +13,7 @@ export const sismember: CommandSpec = {
   arity: 3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Whether a set has a member.',
+  summary: 'Checks whether a set contains a member.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'set'],

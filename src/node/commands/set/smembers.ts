@@ -1,4 +1,4 @@
-/** SMEMBERS: all members. */
+/** Implements SMEMBERS, which returns all members of a set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
@@ -13,7 +13,7 @@ export const smembers: CommandSpec = {
   arity: 2,
   group: 'set',
   since: '1.0.0',
-  summary: 'Every member of a set.',
+  summary: 'Lists every member of a set.',
   complexity: 'O(N), N = members of the set',
   flags: ['readonly'],
   categories: ['read', 'set'],

@@ -1,4 +1,4 @@
-/** SMISMEMBER: which of several members are there. */
+/** Implements SMISMEMBER, which checks whether a set contains each of several members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
 
@@ -17,7 +17,7 @@ export const smismember: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '6.2.0',
-  summary: 'Whether a set has each of several members.',
+  summary: 'Checks whether a set contains each of the given members.',
   complexity: 'O(N), N = members given',
   flags: ['readonly', 'fast'],
   categories: ['read', 'set'],

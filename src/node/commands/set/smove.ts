@@ -1,4 +1,4 @@
-/** SMOVE: moves a member from one set to another. */
+/** Implements SMOVE, which moves a member from one set to another. */
 import { sameKey } from '#node/commands/generic/move-key.ts';
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
@@ -26,7 +26,7 @@ function run(context: CommandContext): void {
   const { bytes } = args;
   const start = args.start(3);
   const end = args.end(3);
-  // in this order, an addition that finds no memory loses nothing
+  // Add first, so that the member is not lost if the addition runs out of memory.
   keyspace.events.replacing = true;
   const added = sets.add(bytes, args.start(2), args.end(2), bytes, start, end);
   sets.remove(bytes, args.start(1), args.end(1), bytes, start, end);
@@ -42,7 +42,7 @@ export const smove: CommandSpec = {
   arity: 4,
   group: 'set',
   since: '1.0.0',
-  summary: 'Takes a member out of one set and adds it to another.',
+  summary: 'Removes a member from one set and adds it to another.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['set', 'write'],

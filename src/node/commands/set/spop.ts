@@ -1,4 +1,4 @@
-/** SPOP: takes members by chance. */
+/** Implements SPOP, which removes and returns random members of a set. */
 import { effectBytesOf, mayWrite, replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -45,7 +45,7 @@ function popMembers(context: CommandContext): void {
     raiseShrunk(context, 'spop');
     return;
   }
-  // members are drawn at random, so their mean size is a fair estimate
+  // Members are drawn at random, so their mean size is a good estimate.
   const bytes = count > 1 ? (keyspace.memoryOfFound() * count) / keyspace.sets.size : 0;
   if (!mayWrite(context, 0, effectBytesOf(args.length(1), count, bytes))) return;
   reply.set(count);
@@ -53,7 +53,7 @@ function popMembers(context: CommandContext): void {
   raiseShrunk(context, 'spop');
 }
 
-/** Takes a member of the set found last, which has one. */
+/** Pops one random member of the most recently found set, which must not be empty. */
 function popMember({ args, keyspace, reply }: CommandContext): void {
   const { random, scratch, sets } = keyspace;
   const { member } = sets;
@@ -69,8 +69,8 @@ export const spop: CommandSpec = {
   arity: -2,
   group: 'set',
   since: '1.0.0',
-  summary: 'Takes members by chance out of a set.',
-  complexity: 'O(N), N = members taken',
+  summary: 'Removes and returns random members of a set.',
+  complexity: 'O(N), N = members popped',
   flags: ['write', 'fast'],
   categories: ['set', 'write'],
   keys: [

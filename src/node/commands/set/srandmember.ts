@@ -1,13 +1,13 @@
-/** SRANDMEMBER: members by chance. */
+/** Implements SRANDMEMBER, which returns random members of a set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
 
-/** More members than this are not drawn with repetition: one small command must not fill the memory (rule W9). */
+/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
 const MOST_REPEATED = 2 ** 22;
 const LEAST_COUNT = -0x7fff_ffff_ffff_ffffn;
-/** Up to this part of a set is drawn member by member; of more, each member gets its chance in turn. */
+/** Below this fraction of the set, members are drawn one by one. Larger samples use one pass over all members. */
 const FEW = 1 / 3;
 
 const drawn = new MemberBuffer();
@@ -64,7 +64,7 @@ function replyRepeated({ keyspace, reply }: CommandContext, count: number): void
   }
 }
 
-/** Draws until enough different ones have come. */
+/** Draws random members until there are `count` distinct ones. */
 function replyFew(context: CommandContext, count: number): void {
   const { keyspace, reply } = context;
   const { random, sets } = keyspace;
@@ -80,7 +80,7 @@ function replyFew(context: CommandContext, count: number): void {
   drawn.release();
 }
 
-/** Each member is taken with the chance that is left for it. */
+/** Selection sampling: takes each member with probability (members still needed) / (members remaining). */
 function replyMany({ keyspace, reply }: CommandContext, count: number): void {
   const { random, sets } = keyspace;
   reply.array(count);
@@ -100,8 +100,8 @@ export const srandmember: CommandSpec = {
   arity: -2,
   group: 'set',
   since: '1.0.0',
-  summary: 'Members by chance; they stay in the set.',
-  complexity: 'O(N), N = members returned, or all of them when many are asked for',
+  summary: 'Returns random members of a set without removing them.',
+  complexity: 'O(N), N = members returned, or all members if the count is large',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

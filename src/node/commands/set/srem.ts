@@ -1,4 +1,4 @@
-/** SREM: removes members. */
+/** Implements SREM, which removes members from a set. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
@@ -16,7 +16,7 @@ function run(context: CommandContext): void {
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
   let removed = 0;
-  // when the last member goes, so does the key, and the rest are not found
+  // Removing the last member deletes the key, so any remaining members are not found.
   for (let i = 2; i < count; i++) {
     if (sets.remove(bytes, keyStart, keyEnd, bytes, args.start(i), args.end(i))) removed++;
   }
@@ -29,7 +29,7 @@ export const srem: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Removes members; the set goes with the last one.',
+  summary: 'Removes members from a set, and deletes the key if no member remains.',
   complexity: 'O(N), N = members given',
   flags: ['write', 'fast'],
   categories: ['set', 'write'],

@@ -1,4 +1,4 @@
-/** SSCAN: a step of a walk over the members of a set. */
+/** Implements SSCAN, which iterates over the members of a set with a cursor. */
 import { type Elements, scanCollection } from '#node/commands/scan-collection.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSet } from './find-set.ts';
@@ -28,8 +28,8 @@ export const sscan: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '2.8.0',
-  summary: 'Goes over a set in steps, by a cursor.',
-  complexity: 'O(1) a step, O(N) for all, N = members',
+  summary: 'Returns the next members of a cursor-based scan of a set.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = members',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

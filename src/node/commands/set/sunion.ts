@@ -1,4 +1,4 @@
-/** SUNION: the members that any set has. */
+/** Implements SUNION, which returns the members that are in any of the given sets. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyWithMembers } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const sunion: CommandSpec = {
   arity: -2,
   group: 'set',
   since: '1.0.0',
-  summary: 'What any of these sets has.',
-  complexity: 'O(N), N = members of all',
+  summary: 'Returns the members that are in any of the given sets.',
+  complexity: 'O(N), N = members of all sets',
   flags: ['readonly'],
   categories: ['read', 'set'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],

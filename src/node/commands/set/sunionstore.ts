@@ -1,4 +1,4 @@
-/** SUNIONSTORE: makes a key of the members that any set has. */
+/** Implements SUNIONSTORE, which stores the union of sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { storeMembers } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const sunionstore: CommandSpec = {
   arity: -3,
   group: 'set',
   since: '1.0.0',
-  summary: 'Makes a set of what any of these sets has.',
-  complexity: 'O(N), N = members of all',
+  summary: 'Stores the members that are in any of the given sets in a destination key.',
+  complexity: 'O(N), N = members of all sets',
   flags: ['write', 'denyoom'],
   categories: ['set', 'write'],
   keys: [

@@ -1,11 +1,13 @@
-/** What ZADD and ZINCRBY do (Redis: zaddGenericCommand). */
+/**
+ * Shared implementation of ZADD and ZINCRBY, which set or increment the scores of members (Redis: zaddGenericCommand).
+ */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findMember } from './find-sorted-set.ts';
 
-/** Options as bits. */
+/** The options, as bit flags. */
 const NX = 1;
 const XX = 2;
 const GT = 4;
@@ -14,7 +16,7 @@ const CH = 16;
 const INCR = 32;
 const CONDITIONS = NX | XX | GT | LT;
 
-/** ZADD, and ZINCRBY with `incrementing`: options, then scores and members in turn. */
+/** Runs ZADD, or ZINCRBY if `incrementing` is true. The options are followed by score-member pairs. */
 export function addScores(context: CommandContext, incrementing: boolean): void {
   const { args, keyspace, reply } = context;
   let options = incrementing ? INCR : 0;
@@ -29,7 +31,7 @@ export function addScores(context: CommandContext, incrementing: boolean): void 
     reply.error(error);
     return;
   }
-  // every score is checked before anything changes
+  // Validate every score before changing anything.
   for (let i = from; i < args.count; i += 2) {
     if (args.float(i) === undefined) {
       reply.error(ERRORS.notFloat);
@@ -42,10 +44,10 @@ export function addScores(context: CommandContext, incrementing: boolean): void 
   else addPairs(context, from, options);
 }
 
-/** Which option argument `i` is; 0 for none. */
+/** Returns the option flag for argument `i`, or 0 if it is not an option. */
 function optionAt(args: Arguments, i: number): number {
   const length = args.length(i);
-  // scores begin with a digit, a sign or a point, all of which stand before the letters
+  // Fast path: a score usually starts with a digit, sign or point, which all precede the letters in ASCII.
   if (length < 2 || length > 4 || args.bytes[args.start(i)] < 0x41) return 0;
   if (length === 4) return args.equalsIgnoreCase(i, 'INCR') ? INCR : 0;
   if (args.equalsIgnoreCase(i, 'NX')) return NX;
@@ -55,7 +57,7 @@ function optionAt(args: Arguments, i: number): number {
   return args.equalsIgnoreCase(i, 'CH') ? CH : 0;
 }
 
-/** The error in these options before `rest` more arguments; '' for none. */
+/** Returns the error for these options followed by `rest` arguments, or '' if they are valid. */
 function complaint(options: number, rest: number): string {
   if (rest === 0 || rest % 2 !== 0) return ERRORS.syntax;
   if ((options & NX) !== 0 && (options & XX) !== 0) return ERRORS.zaddNxXx;
@@ -86,7 +88,7 @@ function addPairs(context: CommandContext, from: number, options: number): void 
   reply.integer((options & CH) !== 0 ? added + updated : added);
 }
 
-/** May a member that is there with the score `old`, or is not, get this score? */
+/** Returns true if the options allow setting `score`. `old` is the current score if the member exists. */
 function allowed(options: number, isThere: boolean, score: number, old: number): boolean {
   if (!isThere) return (options & XX) === 0;
   if ((options & NX) !== 0) return false;
