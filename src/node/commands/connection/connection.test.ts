@@ -93,6 +93,6 @@ test('the HELP output of a container starts with its name and ends with HELP', (
   for (const container of ['client', 'cluster', 'command', 'acl']) {
     const reply = client.send(container, 'help');
     expect(reply).toContain(`+${container.toUpperCase()} <subcommand> [<arg> [value] [opt] ...].`);
-    expect(reply.endsWith('+HELP\r\n+    These lines.\r\n')).toBe(true);
+    expect(reply.endsWith('+HELP\r\n+    Show this help text.\r\n')).toBe(true);
   }
 });

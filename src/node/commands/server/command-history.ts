@@ -8,17 +8,17 @@ const MANY: Changes = [['2.4.0', 'Accepts any number of elements.']];
 const TIMEOUT: Changes = [['6.0.0', 'Accepts a fractional timeout.']];
 const CONDITIONS: Changes = [['7.0.0', 'Accepts NX, XX, GT and LT.']];
 const LATER: Changes = [
-  ['4.0.0', 'ASYNC.'],
-  ['6.2.0', 'SYNC.'],
+  ['4.0.0', 'Accepts ASYNC.'],
+  ['6.2.0', 'Accepts SYNC.'],
 ];
 const UNITS: Changes = [['7.0.0', 'Accepts units in uppercase.']];
 const PLACES: Changes = [['6.2.0', 'Accepts ANY with COUNT.'], ...UNITS];
-const COUNT: Changes = [['6.2.0', 'A count.']];
+const COUNT: Changes = [['6.2.0', 'Accepts a count.']];
 const ABSENT: Changes = [['2.8.0', 'Returns -2 for a missing key.']];
 const BITS: Changes = [['7.0.0', 'Accepts BYTE and BIT.']];
 const EXCLUSIVE: Changes = [['6.2.0', 'Accepts exclusive range bounds.']];
-const ENTRIES_READ: Changes = [['7.0.0', 'ENTRIESREAD.']];
-const SCORE_OF_RANK: Changes = [['7.2.0', 'WITHSCORE.']];
+const ENTRIES_READ: Changes = [['7.0.0', 'Accepts ENTRIESREAD.']];
+const SCORE_OF_RANK: Changes = [['7.2.0', 'Accepts WITHSCORE.']];
 
 export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   'acl|getuser': [
@@ -27,7 +27,7 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   ],
   'acl|log': [['7.2.0', 'Returns entry-id, timestamp-created and timestamp-last-updated.']],
   auth: [['6.0.0', 'Accepts a user name.']],
-  bgsave: [['3.2.2', 'SCHEDULE.']],
+  bgsave: [['3.2.2', 'Accepts SCHEDULE.']],
   bitcount: BITS,
   bitpos: BITS,
   blpop: TIMEOUT,
@@ -37,14 +37,14 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   bzpopmin: TIMEOUT,
   'client|kill': [
     ['2.8.12', 'Accepts filters as option-value pairs.'],
-    ['2.8.12', 'ID.'],
+    ['2.8.12', 'Accepts ID.'],
     ['3.2.0', 'Accepts the type MASTER.'],
     ['5.0.0', 'Accepts the type REPLICA as an alias of SLAVE.'],
-    ['6.2.0', 'LADDR.'],
+    ['6.2.0', 'Accepts LADDR.'],
   ],
   'client|list': [
     ['2.8.12', 'Returns the id field.'],
-    ['5.0.0', 'TYPE.'],
+    ['5.0.0', 'Accepts TYPE.'],
     ['6.0.0', 'Returns the user field.'],
     ['6.2.0', 'Accepts ID, and returns the argv-mem, tot-mem, laddr and redir fields.'],
     ['7.0.0', 'Returns the resp, multi-mem, rbs and rbp fields.'],
@@ -82,25 +82,25 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   pttl: ABSENT,
   renamenx: [['3.2.0', 'Allows the source and destination to be the same key.']],
   restore: [
-    ['3.0.0', 'REPLACE.'],
-    ['5.0.0', 'ABSTTL.'],
+    ['3.0.0', 'Accepts REPLACE.'],
+    ['5.0.0', 'Accepts ABSTTL.'],
     ['5.0.0', 'Accepts IDLETIME and FREQ.'],
   ],
   rpop: COUNT,
   rpush: MANY,
   rpushx: [['4.0.0', 'Accepts several elements.']],
   sadd: MANY,
-  scan: [['6.0.0', 'TYPE.']],
+  scan: [['6.0.0', 'Accepts TYPE.']],
   'script|flush': [['6.2.0', 'Accepts ASYNC and SYNC.']],
   set: [
     ['2.6.12', 'Accepts EX, PX, NX and XX.'],
-    ['6.0.0', 'KEEPTTL.'],
+    ['6.0.0', 'Accepts KEEPTTL.'],
     ['6.2.0', 'Accepts GET, EXAT and PXAT.'],
     ['7.0.0', 'Accepts NX together with GET.'],
   ],
   'slowlog|get': [['4.0.0', 'Returns the address and name of the client.']],
-  spop: [['3.2.0', 'A count.']],
-  srandmember: [['2.6.0', 'A count.']],
+  spop: [['3.2.0', 'Accepts a count.']],
+  srandmember: [['2.6.0', 'Accepts a count.']],
   srem: MANY,
   ttl: ABSENT,
   xadd: [
@@ -113,7 +113,7 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
   'xinfo|consumers': [['7.2.0', 'Returns the inactive field.']],
   'xinfo|groups': [['7.0.0', 'Returns the entries-read and lag fields.']],
   'xinfo|stream': [
-    ['6.0.0', 'FULL.'],
+    ['6.0.0', 'Accepts FULL.'],
     ['7.0.0', 'Reports added and deleted entries, and how far each group has read.'],
     [
       '7.2.0',
@@ -131,7 +131,7 @@ export const COMMAND_HISTORY: Readonly<Record<string, Changes>> = {
     ['6.2.0', 'Accepts GT and LT.'],
   ],
   zrange: [['6.2.0', 'Accepts REV, BYSCORE, BYLEX and LIMIT.']],
-  zrangebyscore: [['2.0.0', 'WITHSCORES.']],
+  zrangebyscore: [['2.0.0', 'Accepts WITHSCORES.']],
   zrank: SCORE_OF_RANK,
   zrem: MANY,
   zrevrangebyscore: [['2.1.6', 'Accepts exclusive range bounds.']],

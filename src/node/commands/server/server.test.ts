@@ -157,7 +157,7 @@ test('COMMAND DOCS returns the documentation in the command spec', () => {
   const client = new TestHost().connect();
   client.send('hello', 3);
   expect(client.send('command', 'docs', 'ECHO')).toBe(
-    '%1\r\n$4\r\necho\r\n%5\r\n$7\r\nsummary\r\n$24\r\nSends its argument back.\r\n$5\r\nsince\r\n$5\r\n1.0.0\r\n' +
+    '%1\r\n$4\r\necho\r\n%5\r\n$7\r\nsummary\r\n$31\r\nReturns its argument unchanged.\r\n$5\r\nsince\r\n$5\r\n1.0.0\r\n' +
       '$5\r\ngroup\r\n$10\r\nconnection\r\n$10\r\ncomplexity\r\n$4\r\nO(1)\r\n$9\r\narguments\r\n*1\r\n%3\r\n' +
       '$4\r\nname\r\n$7\r\nmessage\r\n$4\r\ntype\r\n$6\r\nstring\r\n$12\r\ndisplay_text\r\n$7\r\nmessage\r\n',
   );
