@@ -1,6 +1,6 @@
 /**
- * What a local cluster remembers between runs besides its members' data: its id, the ports (an address that
- * clients were told stays true) and the settings last decided.
+ * Stores the state of a local cluster between runs, apart from the members' data: its ID, its ports (so that addresses
+ * given to clients stay valid) and the latest settings.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
@@ -24,13 +24,13 @@ import { readRecords, wasFormed } from './records.ts';
 export interface ClusterState {
   readonly clusterId: string;
   readonly ports: Readonly<Record<string, MemberPorts>>;
-  /** null before the first. */
+  /** Null until the first settings are computed. */
   readonly settings: Settings | null;
-  /** Of its manifest at the last start, for who backs it up meanwhile. Absent in folders of 0.1.0. */
+  /** Manifest fields from the last start, which a backup records. Absent in folders of 0.1.0. */
   readonly serving?: ServingFacts;
-  /** All slots have been served once; from then on they may move. */
+  /** True once all slots have been served. From then on, they may migrate. */
   readonly served?: boolean;
-  /** Which shard is to have which slots, if that was decided by what is in them. */
+  /** The target assignment of slots to shards, if it was computed from slot sizes. */
   readonly division?: Division;
   /** Names of the shards that are being emptied. */
   readonly leaving?: readonly string[];
@@ -38,21 +38,23 @@ export interface ClusterState {
 
 export type ServingFacts = Pick<BackupTask, 'engineVersion' | 'clusterMode' | 'durability'>;
 
-/** As it is in its file: 0.1.0 kept a hash of the settings beside their revision. */
+/** The state as stored in the file. Version 0.1.0 stored only the revision and a hash of the settings. */
 interface KeptState extends Omit<ClusterState, 'settings'> {
   readonly settings: Partial<Settings> & Pick<Settings, 'revision'>;
 }
 
 export interface PortWish {
-  /** Client port of the first data member; null: as before; 0: as before, or else any free. */
+  /**
+   * Client port of the first data member. Null keeps the previous port; 0 keeps it too, or else picks any free port.
+   */
   readonly basePort: number | null;
-  /** Members of the clusters that run beside this one: it keeps clear of their ports, and comes after them. */
+  /** The ports of other clusters that run alongside this one. This cluster gets ports after them. */
   readonly beside: readonly MemberPorts[];
-  /** Where a cluster begins of which nothing is remembered and that is alone. */
+  /** The base port if the cluster has no stored ports and runs alone. */
   readonly defaultPort: number;
 }
 
-/** The state to start with: what was remembered, brought up to date with `members`. Not written yet. */
+/** Returns the stored state, updated for `members`. It does not write the file. */
 export async function loadState(
   files: ClusterFiles,
   members: readonly Member[],
@@ -71,7 +73,10 @@ export async function loadState(
   };
 }
 
-/** As the operator decides it: who names disks to adopt gets their id, where no shard is formed yet. */
+/**
+ * Chooses the cluster ID as the operator does: `adoptClusterId` applies if formed disks exist but no bootstrap record
+ * does.
+ */
 function clusterIdOf(
   files: ClusterFiles,
   members: readonly Member[],
@@ -86,7 +91,7 @@ function clusterIdOf(
   return adopts ? adoptClusterId : (before?.clusterId ?? record?.clusterId ?? randomUUID());
 }
 
-/** @param known the ports that the members had; undefined for a member that is new */
+/** @param known the members' previous ports; undefined for a new member. */
 async function portsFor(
   members: readonly Member[],
   known: readonly (MemberPorts | undefined)[],
@@ -102,7 +107,7 @@ async function portsFor(
   if (first === undefined || portsOf(kept).some((port) => taken.includes(port))) {
     return await choosePorts(kinds, basePort ?? next);
   }
-  // a data folder of 0.1.0 has the clients' ports of its clusters side by side
+  // In a data folder of 0.1.0, the client ports of consecutive clusters are adjacent.
   const isNext = beside.length > 0 && first === Math.max(...beside.map(({ client }) => client)) + 1;
   if (basePort !== null && basePort !== 0 && basePort !== first && !isNext) {
     return await choosePorts(kinds, basePort);
@@ -119,7 +124,7 @@ function isGiven(ports: MemberPorts | undefined): ports is MemberPorts {
   return ports !== undefined;
 }
 
-/** Ports that other clusters of the same folder had, which may run beside this one again. */
+/** Returns the stored ports of the other clusters in the same folder, which may run alongside this one again. */
 function portsBeside({ root }: ClusterFiles): readonly number[] {
   const directory = dirname(root);
   if (!existsSync(directory)) return [];
@@ -138,7 +143,7 @@ function portsBeside({ root }: ClusterFiles): readonly number[] {
   });
 }
 
-/** The state of a cluster that runs: what is changed is in its file before anybody goes by it. */
+/** The state of a running cluster. Each change is written to the file before it takes effect. */
 export class LiveState {
   readonly #files: ClusterFiles;
   #state: ClusterState;
@@ -159,7 +164,7 @@ export class LiveState {
     this.#state = state;
   }
 
-  /** Gives ports to members that have none. */
+  /** Assigns ports to members that have none. */
   async admit(members: readonly Member[]): Promise<void> {
     const { ports } = this.#state;
     const added = members.filter(({ name }) => !Object.hasOwn(ports, name));
@@ -170,7 +175,7 @@ export class LiveState {
     this.change({ ports: { ...ports, ...more } });
   }
 
-  /** Its ports are free for others. */
+  /** Releases a member's ports. */
   dismiss(member: string): void {
     const { [member]: _, ...ports } = this.#state.ports;
     this.change({ ports });
@@ -178,6 +183,6 @@ export class LiveState {
 }
 
 export function saveState(files: ClusterFiles, state: ClusterState): void {
-  // digests of passwords are in it
+  // The file contains password digests.
   writeFile(files.state, `${JSON.stringify(state, null, 2)}\n`, 0o600);
 }

@@ -61,7 +61,7 @@ const exits = (events: readonly ProcessEvent[]): number =>
   events.filter((event) => event.type === 'exited').length;
 const STAY = 'setInterval(() => {}, 1000)';
 
-test('a process that is killed is started again', async () => {
+test('a killed process is restarted', async () => {
   const { process: member, events, until } = supervise(STAY);
   member.start();
   const first = member.pid;
@@ -71,7 +71,7 @@ test('a process that is killed is started again', async () => {
   expect(member.restarts).toBe(1);
 });
 
-test('a process that keeps ending is started ever more slowly', async () => {
+test('a process that keeps exiting is restarted with increasing delays', async () => {
   const {
     process: member,
     events,
@@ -87,7 +87,7 @@ test('a process that keeps ending is started ever more slowly', async () => {
   expect(events[1]).toMatchObject({ code: 3 });
 });
 
-test('a process that was healthy is restarted quickly again', async () => {
+test('the restart delay is reset after a healthy run', async () => {
   const {
     process: member,
     events,
@@ -102,7 +102,7 @@ test('a process that was healthy is restarted quickly again', async () => {
   expect(waits.slice(0, 3)).toEqual([1, 1, 1]);
 });
 
-test('stop asks first, then kills, and nothing is restarted', async () => {
+test('stop sends SIGTERM, then SIGKILL, and does not restart the process', async () => {
   const ready = join(directory, 'ready');
   const deaf = `process.on('SIGTERM', () => {}); require('fs').writeFileSync(${JSON.stringify(ready)}, ''); ${STAY}`;
   const { process: member, events, until } = supervise(deaf);
@@ -115,7 +115,7 @@ test('stop asks first, then kills, and nothing is restarted', async () => {
   expect(exits(events)).toBe(1);
 });
 
-test('what a process says is appended to its log', async () => {
+test("a process's output is appended to its log", async () => {
   const {
     process: member,
     events,
@@ -187,13 +187,13 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** Looks again and again; the test's own deadline ends it. */
+/** Polls until the condition holds. The test's own timeout limits the wait. */
 async function eventually(condition: () => boolean): Promise<void> {
   for (;;) {
     try {
       if (condition()) return;
     } catch {
-      // not yet
+      // The condition does not hold yet.
     }
     await new Promise((resolve) => setTimeout(resolve, 5));
   }

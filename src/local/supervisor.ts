@@ -1,7 +1,7 @@
 /**
- * One member's process, kept running as a kubelet keeps a container: whatever way it ends, it is started
- * again, at once at first and then more and more slowly, until it is stopped here. Its output is
- * appended to a file. At most one process of a member runs at any time.
+ * Keeps one member's process running, as the kubelet keeps a container running. However the process exits, it is
+ * restarted with exponential backoff until it is stopped here. Its output is appended to a file. At most one process of
+ * a member runs at any time.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
@@ -11,15 +11,15 @@ export interface ProcessOptions {
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
-  /** Added to our own environment. */
+  /** Added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
   readonly logFile: string;
   readonly onEvent?: (event: ProcessEvent) => void;
-  /** Wait before the first restart, doubled each time; default 100. */
+  /** Delay before the first restart, doubled each time; default 100. */
   readonly firstRestartMs?: number;
-  /** Longest wait; default 10000. */
+  /** The maximum delay; default 10000. */
   readonly longestRestartMs?: number;
-  /** A process that ran this long was healthy: the next restart is quick again; default 5000. */
+  /** A process that ran this long counts as healthy, which resets the delay; default 5000. */
   readonly healthyAfterMs?: number;
 }
 
@@ -33,11 +33,11 @@ export type ProcessEvent =
       readonly code: number | null;
       readonly signal: NodeJS.Signals | null;
       readonly logFile: string;
-      /** Null when it is not restarted. */
+      /** Null if the process is not restarted. */
       readonly restartInMs: number | null;
     };
 
-/** SIGTERM, then this long, then SIGKILL; a pod's grace period. */
+/** The time between SIGTERM and SIGKILL, like a pod's grace period. */
 export const STOP_GRACE_MS = 30_000;
 
 /** Killed when this process exits without stopping them. A stuck child would never notice that its stdin closed. */
@@ -62,7 +62,7 @@ export class SupervisedProcess {
     this.#restartMs = options.firstRestartMs ?? 100;
   }
 
-  /** Null while it does not run. */
+  /** Null while the process is not running. */
   get pid(): number | null {
     return this.#child?.pid ?? null;
   }
@@ -77,12 +77,12 @@ export class SupervisedProcess {
     this.#spawn();
   }
 
-  /** Sends a signal to the running process; false when there is none. It is restarted if that ends it. */
+  /** Sends a signal to the process, which is restarted if it exits. Returns false if it is not running. */
   kill(signal: NodeJS.Signals): boolean {
     return this.#child?.kill(signal) ?? false;
   }
 
-  /** SIGTERM, after `graceMs` SIGKILL; resolves when it is gone and stays gone. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has exited. It is not restarted. */
   async stop(graceMs = STOP_GRACE_MS): Promise<void> {
     this.#wanted = false;
     if (this.#timer !== null) clearTimeout(this.#timer);
@@ -100,7 +100,7 @@ export class SupervisedProcess {
     const { name, command, args, logFile, env = {} } = this.#options;
     mkdirSync(dirname(logFile), { recursive: true });
     const log = openSync(logFile, 'a');
-    // its own process group: Ctrl-C in our terminal is ours to pass on
+    // The child gets its own process group, so that only the supervisor receives Ctrl-C from the terminal.
     const child = spawn(command, args, {
       stdio: ['pipe', log, log],
       detached: true,
@@ -111,12 +111,12 @@ export class SupervisedProcess {
     children.add(child);
     child.on('close', () => children.delete(child));
     this.#startedAtMs = performance.now();
-    // 'error' without 'exit' means that it never started; 'exit' tells everything else
+    // 'error' without a PID means that the process never started. 'exit' covers all other cases.
     child.on('error', () => {
       if (child.pid === undefined) this.#ended(null, null);
     });
     child.on('exit', (code, signal) => this.#ended(code, signal));
-    // writing is never attempted, but the pipe breaks when the child goes
+    // Nothing is written to the pipe, but it breaks when the child exits.
     child.stdin?.on('error', () => {});
     if (child.pid !== undefined) this.#options.onEvent?.({ type: 'started', name, pid: child.pid });
   }

@@ -52,7 +52,7 @@ test('OpenSSL accepts the chain, for both purposes and by every kind of name', a
   expect(text).toContain('TLS Web Server Authentication, TLS Web Client Authentication');
 });
 
-test('the key that is returned belongs to the certificate', async () => {
+test('the returned key matches the certificate', async () => {
   const leaf = await issue({ ca, commonName: 'x', dnsNames: ['localhost'] });
   const fromKey = execFileSync('openssl', ['pkey', '-pubout'], { input: leaf.key }).toString();
   const fromCertificate = execFileSync('openssl', ['x509', '-noout', '-pubkey'], {
@@ -61,7 +61,7 @@ test('the key that is returned belongs to the certificate', async () => {
   expect(fromKey).toBe(fromCertificate);
 });
 
-test('inspect reads back what was asked for', async () => {
+test('inspect returns the requested names', async () => {
   const leaf = await issue({ ca, commonName: 'shop-0001-001', ...NAMES });
   const facts = inspect(leaf.certificate);
   expect(facts.dnsNames).toEqual(NAMES.dnsNames);
@@ -71,7 +71,7 @@ test('inspect reads back what was asked for', async () => {
   expect(inspect(ca.certificate).isCa).toBe(true);
 });
 
-test('a leaf lives 90 days and is renewed after 60; a CA lives 10 years', async () => {
+test('a leaf is valid for 90 days and is renewed after 60; a CA is valid for 10 years', async () => {
   const nowMs = Date.now();
   const leaf = await issue({ ca, commonName: 'x', dnsNames: ['localhost'], nowMs });
   const days = (inspect(leaf.certificate).notAfter.getTime() - nowMs) / DAY_MS;
@@ -82,7 +82,7 @@ test('a leaf lives 90 days and is renewed after 60; a CA lives 10 years', async 
   expect(years).toBeCloseTo(10, 2);
 });
 
-test('a leaf does not outlive its CA, and an ended CA signs nothing', async () => {
+test('a leaf does not outlive its CA, and an expired CA signs nothing', async () => {
   const nowMs = Date.now();
   const shortCa = await createCa('short', { years: 0.1, nowMs });
   const leaf = await issue({ ca: shortCa, commonName: 'x', dnsNames: ['localhost'], nowMs });
@@ -93,7 +93,7 @@ test('a leaf does not outlive its CA, and an ended CA signs nothing', async () =
   ).rejects.toMatchObject({ code: 'CA_EXPIRED' });
 });
 
-test('an address in another spelling is the same address', async () => {
+test('a different notation of an IP address does not cause a renewal', async () => {
   const { certificate } = await issue({ ca, commonName: 'x', ipAddresses: ['0:0::0:1'] });
   const names = { ipAddresses: ['::1'] };
   expect(renewalReason(certificate, names, ca.certificate, Date.now())).toBeNull();
@@ -121,11 +121,11 @@ test('mutual TLS works between two leaves of one CA and fails with a leaf of ano
   expect(await handshake(ca, server, client)).toBe('hello');
   await expect(handshake(ca, server, stranger)).rejects.toBeInstanceOf(Error);
   await expect(handshake(strangerCa, server, client)).rejects.toBeInstanceOf(Error);
-  // a server's certificate is no client's
+  // A server certificate is not valid as a client certificate.
   await expect(handshake(ca, server, server)).rejects.toBeInstanceOf(Error);
 });
 
-/** What a client that trusts `trusted` reads from a server that trusts the suite's CA. */
+/** Returns what a client that trusts `trusted` reads from a server that trusts the suite's CA. */
 async function handshake(trusted: KeyPair, server: KeyPair, client: KeyPair): Promise<string> {
   const listener = createServer({
     key: server.key,
@@ -158,7 +158,7 @@ async function handshake(trusted: KeyPair, server: KeyPair, client: KeyPair): Pr
   }
 }
 
-test('a certificate that somebody gave is judged by its parts, as text of Windows too', async () => {
+test('each part of a user-supplied certificate is validated, with LF or CRLF line endings', async () => {
   const [leaf, other] = [
     await issue({ ca, commonName: 'a', ...NAMES }),
     await issue({ ca, commonName: 'b', ...NAMES }),

@@ -1,8 +1,8 @@
 /**
- * Certificate authorities and the certificates they sign: ECDSA P-256, SHA-256, PEM text in and out.
- * A cluster has one CA for its client port (unless the user brings an issuer) and one for its peer
- * and admin links; a CA's key is only ever used here. Identity on peer and admin links is the SAN
- * URI made by {@link memberUri} and {@link operatorUri}: whoever checks a chain checks that as well.
+ * Creates certificate authorities and issues certificates: ECDSA P-256, SHA-256, PEM input and output. A cluster has
+ * one CA for its client port (unless the user supplies an issuer) and one for peer and admin connections. CA keys are
+ * used only here. The identity on peer and admin connections is the SAN URI from {@link memberUri} or
+ * {@link operatorUri}, and code that verifies a chain must also check that URI.
  */
 import './reflection.ts';
 import { webcrypto } from 'node:crypto';
@@ -23,7 +23,7 @@ import { invariant } from '#base/invariant.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const DAY_MS = 86_400_000;
-/** Certificates start this long before they are made: clocks of machines differ. */
+/** Certificates are backdated by this much, because the clocks of machines differ. */
 const CLOCK_SKEW_MS = 5 * 60_000;
 
 export const CA_YEARS = 10;
@@ -44,11 +44,11 @@ export interface SubjectNames {
 
 export interface IssueRequest extends SubjectNames {
   readonly ca: KeyPair;
-  /** 1 to 64 characters (RFC 5280); for people only, nothing checks it. */
+  /** 1 to 64 characters (RFC 5280). It is informational and never verified. */
   readonly commonName: string;
-  /** Validity; default {@link LEAF_DAYS}. Cut at the CA's own end. */
+  /** Validity in days; default {@link LEAF_DAYS}. It is capped at the CA's expiry. */
   readonly days?: number;
-  /** Default both: members are clients and servers of each other. */
+  /** Defaults to both, because members are each other's clients and servers. */
   readonly usages?: readonly ('server' | 'client')[];
   /** Milliseconds since the Unix epoch; default now. */
   readonly nowMs?: number;
@@ -59,12 +59,12 @@ export function memberUri(clusterId: string): string {
   return `holdfast://${clusterId}/member`;
 }
 
-/** The SAN URI of whoever may call the admin API of a cluster. */
+/** The SAN URI that authorizes the operator to call a cluster's admin API. */
 export function operatorUri(clusterId: string): string {
   return `holdfast://${clusterId}/operator`;
 }
 
-/** The identity of couriers: these may read and write the content of a cluster's members, and nothing else. */
+/** The SAN URI of backup jobs. It authorizes only the backup and restore requests of a cluster's admin API. */
 export function courierUri(clusterId: string): string {
   return `holdfast://${clusterId}/courier`;
 }
@@ -91,13 +91,13 @@ export async function createCa(
   return { certificate: pem(certificate), key: await exportKey(keys.privateKey) };
 }
 
-/** A new key and a certificate for it, signed by `request.ca`. Rejects when the CA has ended. */
+/** Generates a key and a certificate for it, signed by `request.ca`. Rejects if the CA has expired. */
 export async function issue(request: IssueRequest): Promise<KeyPair> {
   const { ca, commonName, days = LEAF_DAYS, nowMs = Date.now() } = request;
   invariant(commonName.length >= 1 && commonName.length <= 64, 'commonName has 1 to 64 characters');
   const authority = new X509Certificate(ca.certificate);
   if (authority.notAfter.getTime() <= nowMs) {
-    throw Object.assign(new Error(`the CA ended at ${authority.notAfter.toISOString()}`), {
+    throw Object.assign(new Error(`the CA expired at ${authority.notAfter.toISOString()}`), {
       code: 'CA_EXPIRED',
     });
   }
@@ -124,7 +124,7 @@ export async function issue(request: IssueRequest): Promise<KeyPair> {
 }
 
 function extendedUsages(usages: readonly ('server' | 'client')[]): ExtendedKeyUsage[] {
-  invariant(usages.length > 0, 'a certificate is for something');
+  invariant(usages.length > 0, 'a certificate has at least one usage');
   return usages.map((usage) =>
     usage === 'server' ? ExtendedKeyUsage.serverAuth : ExtendedKeyUsage.clientAuth,
   );
@@ -134,7 +134,7 @@ function alternativeNames(names: SubjectNames): SubjectAlternativeNameExtension 
   const { dnsNames = [], ipAddresses = [], uris = [] } = names;
   invariant(
     dnsNames.length + ipAddresses.length + uris.length > 0,
-    'a certificate without a name proves nothing',
+    'a certificate has at least one subject alternative name',
   );
   return new SubjectAlternativeNameExtension([
     ...dnsNames.map((value) => ({ type: 'dns', value }) as const),

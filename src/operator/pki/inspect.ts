@@ -1,12 +1,12 @@
 /**
- * What a certificate says, and whether it must be replaced. Read with OpenSSL's parser (node:crypto),
- * not with the library that writes them, so that the two check each other.
+ * Parses certificates and decides whether they must be reissued. It uses OpenSSL's parser (node:crypto) instead of the
+ * library that writes them, so that the two check each other.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyPair, SubjectNames } from './certificate.ts';
 
 const DAY_MS = 86_400_000;
-/** A 90-day certificate is renewed after 60 days: what is left is time to notice that it fails. */
+/** A 90-day certificate is renewed after 60 days. The remainder leaves time to notice a failing renewal. */
 export const RENEW_BEFORE_DAYS = 30;
 
 export interface CertificateFacts {
@@ -22,10 +22,10 @@ export interface CertificateFacts {
   readonly fingerprint: string;
 }
 
-/** Why a certificate must be issued anew. */
+/** The reason why a certificate must be reissued. */
 export type RenewalReason = 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer';
 
-/** The facts of the first certificate in `pem`. Throws Node's Error when there is none. */
+/** Parses the first certificate in `pem`. Throws Node's error if there is none. */
 export function inspect(pem: string): CertificateFacts {
   const certificate = new X509Certificate(pem);
   const names = alternativeNames(certificate.subjectAltName ?? '');
@@ -40,7 +40,10 @@ export function inspect(pem: string): CertificateFacts {
   };
 }
 
-/** Why no server can use what somebody gave it, in words without the key; null when one can. */
+/**
+ * Returns why a user-supplied certificate, key or CA is unusable, or null if all are usable. The message never contains
+ * the key.
+ */
 export function pairProblem({ certificate, key }: KeyPair, ca: string): string | null {
   let leaf: X509Certificate;
   try {
@@ -61,17 +64,17 @@ export function pairProblem({ certificate, key }: KeyPair, ca: string): string |
   }
 }
 
-/** Is the certificate good for this host name, itself or by a wildcard for its first label? */
+/** True if the certificate is valid for this host name, exactly or by a wildcard for its first label. */
 export function isNamed({ dnsNames }: Pick<CertificateFacts, 'dnsNames'>, host: string): boolean {
   return dnsNames.includes(host) || dnsNames.includes(host.replace(/^[^.]+/, '*'));
 }
 
-/** True when the certificate ends within {@link RENEW_BEFORE_DAYS}. */
+/** True if the certificate expires within {@link RENEW_BEFORE_DAYS}. */
 export function needsRenewal(pem: string, nowMs: number): boolean {
   return inspect(pem).notAfter.getTime() - nowMs < RENEW_BEFORE_DAYS * DAY_MS;
 }
 
-/** Why `pem` cannot stay as the certificate for `names` signed by `caPem`; null when it can. */
+/** Returns why `pem` must be reissued to be a certificate for `names` signed by `caPem`, or null if it can stay. */
 export function renewalReason(
   pem: string,
   names: SubjectNames,
@@ -102,8 +105,8 @@ function sameSet(a: readonly string[], b: readonly string[]): boolean {
 }
 
 /**
- * Splits Node's text form, `DNS:a, IP Address:b, URI:c`. Node quotes a value that could be taken for
- * a separator (CVE-2021-44532); ours never contain one, so a quoted value is left out: it matches nothing.
+ * Splits Node's text form, `DNS:a, IP Address:b, URI:c`. Node quotes a value that could be mistaken for a separator
+ * (CVE-2021-44532). Holdfast's names never contain one, so a text with quotes yields no names.
  */
 function alternativeNames(
   text: string,
@@ -119,7 +122,7 @@ function alternativeNames(
   return names;
 }
 
-/** IPv6 addresses have many spellings; RFC 5952's is what WHATWG URLs use. */
+/** Normalizes an IPv6 address to the RFC 5952 form, which WHATWG URLs use. */
 function canonicalAddress(address: string): string {
   return address.includes(':') ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }

@@ -1,7 +1,7 @@
 /**
- * The three functions of the Reflect Metadata proposal that `tsyringe` (a part of `@peculiar/x509`)
- * calls while it is loaded. Its classes carry no metadata that we need, so a WeakMap is enough.
- * Must be imported before `@peculiar/x509`; leaves a fuller implementation alone.
+ * Polyfills the three Reflect Metadata functions that `tsyringe`, a dependency of `@peculiar/x509`, calls at load time.
+ * Holdfast needs none of that metadata, so a WeakMap is enough. Import this file before `@peculiar/x509`. It does not
+ * replace an existing implementation.
  */
 const store = new WeakMap<object, Map<unknown, unknown>>();
 

@@ -12,7 +12,7 @@ import {
   trustBundle,
 } from './rotation.ts';
 
-test('at every step of a rotation the leaves of that step and of its neighbours are trusted', async () => {
+test('every step of a rotation trusts the leaves of that step and of the adjacent steps', async () => {
   const [first, second] = [await createCa('one'), await createCa('two')];
   const stable: CaState = { current: first, next: null, previous: null };
   const trusting = beginRotation(stable, second);
@@ -36,7 +36,7 @@ test('at every step of a rotation the leaves of that step and of its neighbours 
   }
 });
 
-test('a step that is repeated changes nothing', async () => {
+test('repeating a step changes nothing', async () => {
   const [first, second, third] = [await createCa('1'), await createCa('2'), await createCa('3')];
   const stable: CaState = { current: first, next: null, previous: null };
   const trusting = beginRotation(stable, second);
@@ -49,7 +49,7 @@ test('a step that is repeated changes nothing', async () => {
   expect(finishRotation(trusting)).toEqual(trusting);
 });
 
-test('a bundle names each certificate once and is read back by fingerprint', async () => {
+test('a bundle contains each certificate once and has a fingerprint for each', async () => {
   const [first, second] = [await createCa('one'), await createCa('two')];
   const bundle = trustBundle({ current: first, next: second, previous: first.certificate });
   expect(splitBundle(bundle)).toEqual([first.certificate, second.certificate]);

@@ -1,23 +1,23 @@
 /**
- * Replacing a CA without a moment in which two parties do not trust each other:
+ * Rotates a CA so that all parties trust each other throughout:
  *
- *   stable    one CA signs, it alone is trusted
- *   begin →   trusting: the old one signs, both are trusted. Every member must have read that back
- *   adopt →   switching: the new one signs, both are trusted. Every leaf must be issued anew and read back
- *   finish →  stable: the old one is gone
+ *   stable    One CA signs, and only it is trusted.
+ *   begin →   trusting: the old CA signs, both are trusted. Wait until every member has loaded both.
+ *   adopt →   switching: the new CA signs, both are trusted. Wait until every leaf is reissued and loaded.
+ *   finish →  stable: the old CA is dropped.
  *
- * The functions only compute the next state; whoever calls them has made sure of the condition
- * between two steps. Each is harmless when repeated.
+ * The functions only compute the next state. The caller must check the condition between two steps. Each function is
+ * idempotent.
  */
 import { X509Certificate } from 'node:crypto';
 import type { KeyPair } from './certificate.ts';
 
 export interface CaState {
-  /** Signs. */
+  /** The CA that signs certificates. */
   readonly current: KeyPair;
-  /** Trusted already; will sign. */
+  /** The next CA. It is already trusted but does not sign yet. */
   readonly next: KeyPair | null;
-  /** The certificate that signed before; trusted still. */
+  /** The certificate of the previous CA, which is still trusted. */
   readonly previous: string | null;
 }
 
@@ -28,23 +28,23 @@ export function caPhase(state: CaState): CaPhase {
   return state.previous === null ? 'stable' : 'switching';
 }
 
-/** `next` becomes trusted. Nothing changes while a rotation is under way. */
+/** Adds `next` to the trusted CAs. Does nothing if a rotation is in progress. */
 export function beginRotation(state: CaState, next: KeyPair): CaState {
   return caPhase(state) === 'stable' ? { ...state, next } : state;
 }
 
-/** The next CA signs from now on. Only after every member trusts both. */
+/** Makes the next CA the signer. Call it only after every member trusts both CAs. */
 export function adoptNext(state: CaState): CaState {
   if (state.next === null) return state;
   return { current: state.next, next: null, previous: state.current.certificate };
 }
 
-/** The old CA is no longer trusted. Only after every leaf in use is signed by the current one. */
+/** Stops trusting the old CA. Call it only after every leaf in use is signed by the current CA. */
 export function finishRotation(state: CaState): CaState {
   return caPhase(state) === 'switching' ? { ...state, previous: null } : state;
 }
 
-/** What goes into every `ca.crt`: all trusted certificates, the signing one first. */
+/** Returns the content of every `ca.crt`: all trusted CA certificates, with the signing one first. */
 export function trustBundle(state: CaState): string {
   const certificates = [state.current.certificate];
   if (state.next !== null) certificates.push(state.next.certificate);
@@ -52,7 +52,7 @@ export function trustBundle(state: CaState): string {
   return joinBundle(certificates);
 }
 
-/** PEM certificates as one text, each once. */
+/** Concatenates PEM certificates without duplicates. */
 export function joinBundle(certificates: readonly string[]): string {
   return [...new Set(certificates.map((pem) => `${pem.trim()}\n`))].join('');
 }
@@ -63,7 +63,9 @@ export function splitBundle(bundle: string): string[] {
   return blocks.map((block) => `${block}\n`);
 }
 
-/** SHA-256 fingerprints of a bundle's certificates, sorted: what a member reports, to be compared. */
+/**
+ * Returns the sorted SHA-256 fingerprints of a bundle's certificates, for comparison with those that a member reports.
+ */
 export function bundleFingerprints(bundle: string): string[] {
   return splitBundle(bundle)
     .map((pem) => new X509Certificate(pem).fingerprint256)

@@ -1,6 +1,6 @@
 /**
- * Where the pod of a member may and should run. Its zone is the operator's decision, not the
- * scheduler's: a volume waits for its first consumer, so the pod decides where the data will be for good.
+ * Builds the affinity of a member's pod. The operator chooses the zone instead of the scheduler, because a volume is
+ * created where its first pod runs, and the data then stays in that zone permanently.
  */
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { LABELS } from '#api/names.ts';
@@ -8,7 +8,7 @@ import { LABELS } from '#api/names.ts';
 const ZONE = 'topology.kubernetes.io/zone';
 const HOST = 'kubernetes.io/hostname';
 
-/** As in core/v1: pinned to `zone` (Required) or drawn to it (Preferred), apart from its shard's others. */
+/** Returns a core/v1 affinity that requires or prefers `zone`, and prefers nodes without other members of the shard. */
 export function affinity(
   cluster: string,
   shard: string,

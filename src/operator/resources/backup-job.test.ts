@@ -1,4 +1,4 @@
-/** The pod of a courier: what it mounts, whom it may reach, and that it may do nothing else. */
+/** Tests the pod of a backup job: its mounts, its network access and its restrictions. */
 import { expect, test } from 'vitest';
 import type { BackupPlace } from '#api/backups.ts';
 import { parseManifest } from '#api/schema/parse.ts';
@@ -54,7 +54,7 @@ function egressOf(made: CourierOrder): readonly object[] {
   return (policy['spec'] as { egress: readonly object[] }).egress;
 }
 
-test('with a volume it reaches the members of its cluster and nobody else', () => {
+test('with a volume, the job can reach only DNS and the members of its cluster', () => {
   const made = order(
     place({ volumeClaim: { name: 'backups' }, encryption: { secretName: 'keys' } }),
   );
@@ -80,7 +80,7 @@ test('with a volume it reaches the members of its cluster and nobody else', () =
   expect(made.task).toMatchObject({ encryptionKeyFile: '/encryption/key' });
 });
 
-test('with a bucket its keys come from the Secret of the user, and stand nowhere else', () => {
+test("with a bucket, the credentials come only from the user's Secret", () => {
   const s3 = { bucket: 'b', secretName: 'keys', caSecretName: 'ca', serviceAccountName: 'aws' };
   const made = order(place({ s3 }));
   const { containers, serviceAccountName } = podOf(made);
@@ -97,7 +97,7 @@ test('with a bucket its keys come from the Secret of the user, and stand nowhere
   });
 });
 
-test('who copies has both places, each with its own keys, and believes the CAs of both', () => {
+test('a copy job has separate credentials for each location and trusts the CAs of both', () => {
   const bucket = (name: string): BackupPlace =>
     place({ s3: { bucket: name, secretName: `${name}-keys`, caSecretName: `${name}-ca` } });
   const [target, source] = [bucket('there'), bucket('here')];
@@ -126,7 +126,7 @@ test('who copies has both places, each with its own keys, and believes the CAs o
   expect(from.store).toMatchObject({ bucket: 'here', variablePrefix: 'SOURCE_', caFile });
 });
 
-test('a copy between volumes reaches nobody, and cannot change what it copies', () => {
+test('a copy between volumes can reach only DNS and mounts its source read-only', () => {
   const source = place({ volumeClaim: { name: 'here' }, encryption: { secretName: 'key' } });
   const target = place({ volumeClaim: { name: 'there', path: 'far' } });
   const made: CourierOrder = { ...order(target), source, visits: null };
@@ -144,7 +144,7 @@ test('a copy between volumes reaches nobody, and cannot change what it copies', 
   expect(accessTo(source, 'source').encryptionKeyFile).toBe('/source/encryption/key');
 });
 
-test('it is no member of its cluster for anybody who selects these', () => {
+test("selectors for a cluster's members do not match the job", () => {
   const [secret, policy, job] = courierObjects(order(place({ volumeClaim: { name: 'backups' } })));
   const { template } = job['spec'] as { template: { metadata: { labels: object } } };
   for (const labels of [secret.metadata.labels, policy.metadata.labels, template.metadata.labels]) {
@@ -153,7 +153,7 @@ test('it is no member of its cluster for anybody who selects these', () => {
   }
 });
 
-test('who holds a large value whole has memory for it, within limits', () => {
+test('the memory limit grows with the largest value that the job must hold, up to a cap', () => {
   const limitFor = (heldBytes: number): unknown => {
     const { containers } = podOf({ ...order(place({ volumeClaim: { name: 'b' } })), heldBytes });
     return containers[0].resources.limits.memory;
@@ -163,7 +163,7 @@ test('who holds a large value whole has memory for it, within limits', () => {
   expect(limitFor(1e12)).toBe('4480Mi');
 });
 
-test('its name fits into a label, and differs for another object of the same name', () => {
+test("the job's name fits in a label and differs for another object with the same name", () => {
   const long = `${'a.'.repeat(120)}b`;
   const name = courierName(long, 'restore', '12345678-9abc');
   expect(name).toMatch(/^[a-z]([-a-z0-9]*[a-z0-9])?$/);

@@ -1,7 +1,7 @@
 /**
- * A courier: the Job that carries files between the members of a cluster and the place of its backups, the Secret with
- * its task and its certificate, and the NetworkPolicy that lets it reach these and lets nobody reach it. Kubernetes
- * starts it again when it fails or its node is lost, with growing pauses, a few times. Its pods pass Pod Security
+ * Builds the objects of a backup job: the Job that transfers files between a cluster's members and a backup location,
+ * the Secret with its task and certificate, and the NetworkPolicy that allows those connections and denies all ingress.
+ * If the pod fails or its node is lost, Kubernetes retries it a few times with backoff. Its pods pass Pod Security
  * `restricted`.
  */
 import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
@@ -19,51 +19,51 @@ import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
 const COURIER_APP = 'holdfast-courier';
-/** Starts after the first. The pauses between them grow from 10 s on. */
+/** The number of retries. The delay between them starts at 10 s and grows. */
 const MORE_STARTS = 4;
-/** The certificate lives longer. */
+/** The job's deadline. Its certificate is valid for longer. */
 const MOST_SECONDS = 86_400;
-/** It takes up to 240 MiB: for the process, and a few pieces of files on their way. */
+/** The job uses up to 240 MiB for the process and a few chunks in flight. */
 const BASE_MIB = 384;
-/** A restore fills the seeds of all shards side by side, each by pieces of 4 MiB. */
+/** A restore builds the initial snapshots of all shards concurrently, each in chunks of 4 MiB. */
 const SHARD_MIB = 8;
-/** For pieces of what comes while others go. */
+/** A copy job buffers downloads and uploads at the same time. */
 const SECOND_STORE_MIB = 128;
-/** A value is copied while it grows. */
+/** A value is copied while its buffer grows. */
 const HELD_COPIES = 3;
 const MOST_HELD_MIB = 4096;
 const TASK_FILE = 'task.json';
-/** Of DNS; behind its Service some clusters use the second. */
+/** Some Kubernetes clusters serve DNS on port 5353 behind the Service. */
 const DNS_PORTS = [53, 5353];
 
-/** What a pod needs to run where the cluster's own pods run. */
+/** The settings that a pod needs to run where the cluster's own pods run. */
 export type Surroundings = Pick<MemoryClusterSpec, 'imagePullSecrets' | 'scheduling'>;
 
 export interface CourierOrder {
-  /** Of all its objects. */
+  /** The name of all of the job's objects. */
   readonly name: string;
   readonly namespace: string;
-  /** Whoever sends it, and waits. */
+  /** The resource that owns the job and waits for its result. */
   readonly sender: OwnerReference;
   readonly task: Task;
   readonly backups: BackupPlace;
-  /** Where the backup lies that it copies; absent: it copies none. */
+  /** The source location of a copy; absent for other tasks. */
   readonly source?: BackupPlace;
-  /** The largest value that it may have to hold whole; absent: it holds none. */
+  /** The size of the largest value that the job may have to hold in memory; absent if it holds none. */
   readonly heldBytes?: number;
-  /** The cluster whose members it visits, and how these know it; null when it visits none. */
+  /** The cluster whose members the job calls, and its client identity; null if it calls none. */
   readonly visits: { readonly cluster: string; readonly identity: PemIdentity } | null;
   readonly image: string;
   readonly surroundings: Surroundings | null;
   readonly userId: number | null;
 }
 
-/** Tells whether a courier that is there was told the same, at whatever time. */
+/** Hashes a task without its time, to detect whether an existing job has the same task. */
 export function errandHash(task: Task): string {
   return contentHash(task.task === 'restore' ? { ...task, nowMs: 0 } : task);
 }
 
-/** What it makes goes when it goes. */
+/** Returns the owner reference by which the job's objects are deleted with their owner. */
 export function senderReference(
   kind: 'Snapshot' | 'MemoryCluster',
   { name, uid = '' }: Pick<ObjectMeta, 'name' | 'uid'>,
@@ -71,7 +71,7 @@ export function senderReference(
   return { apiVersion: API_VERSION, kind, name, uid, controller: true, blockOwnerDeletion: true };
 }
 
-/** In the order in which they are made. */
+/** Returns the objects of a backup job, in creation order. */
 export function courierObjects(order: CourierOrder): readonly Manifest[] {
   return [taskSecret(order), courierPolicy(order), job(order)];
 }
@@ -91,7 +91,7 @@ type KnownShard = Omit<ShardAccess, 'members'> & {
   }[];
 };
 
-/** How a courier finds the members of a cluster. */
+/** Returns the member addresses for a backup job's task. */
 export function clusterAccess(place: ClusterPlace, shards: readonly KnownShard[]): ClusterAccess {
   const { name, namespace, clusterId } = place;
   return {
@@ -137,7 +137,7 @@ function taskSecret(order: CourierOrder): Manifest {
   };
 }
 
-/** A store may be anywhere, and so may whoever vouches for an identity; a volume needs nobody. */
+/** A bucket and its identity provider may be anywhere, so they need unrestricted egress. A volume needs none. */
 function courierPolicy(order: CourierOrder): Manifest {
   const { name, visits, backups, source } = order;
   const dns = DNS_PORTS.flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol })));
@@ -172,7 +172,7 @@ function job(order: CourierOrder): Manifest {
     spec: {
       backoffLimit: MORE_STARTS,
       activeDeadlineSeconds: MOST_SECONDS,
-      // A drained node is nobody's failure.
+      // A node drain does not count as a failure.
       podFailurePolicy: {
         rules: [
           { action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] },
@@ -221,7 +221,7 @@ function podSpec(order: CourierOrder): object {
         ...withoutEmpty({ env: places.flatMap(({ environment }) => environment) }),
         resources: resourcesFor(order),
         securityContext: CONTAINER_SECURITY,
-        // What a courier says that ends before its first word.
+        // Captures the output of a job that exits before it writes a report.
         terminationMessagePolicy: 'FallbackToLogsOnError',
         volumeMounts: [
           mount('errand', PATHS.errand, true),
@@ -239,8 +239,8 @@ function podSpec(order: CourierOrder): object {
 }
 
 /**
- * The ServiceAccounts by which the stores know the courier, each once. A pod has one of them: where there are two, one
- * of the places has to have keys.
+ * Returns the distinct ServiceAccounts that the job needs to authenticate to its stores. A pod has only one, so if
+ * there are two, one of the locations must use credentials instead.
  */
 export function identitiesOf({
   backups,

@@ -1,6 +1,6 @@
 /**
- * What a courier needs to reach the place of a backup: the words for it in its task, and what its pod mounts and has in
- * its environment. One that copies has two of them.
+ * Translates a backup location into what a backup job needs to reach it: the description in its task, and its pod's
+ * mounts and environment. A copy job has two locations.
  */
 import type { Access, StorePlace } from '#backup/catalog/task.ts';
 import { isEncrypted } from '#api/backups.ts';
@@ -11,10 +11,10 @@ import { mount, secretVolume } from './pod-parts.ts';
 
 const CA_FILE = 'ca.crt';
 
-/** Which of the places of its courier one is. */
+/** The role of a location in its backup job. */
 export type PlaceRole = 'only' | 'source' | 'target';
 
-/** What stands before names of volumes, paths and variables. */
+/** Prefixes of volume names, paths and environment variables. */
 const BEFORE: Readonly<
   Record<PlaceRole, { readonly name: string; readonly path: string; readonly variable: string }>
 > = {
@@ -23,7 +23,7 @@ const BEFORE: Readonly<
   target: { name: '', path: '', variable: 'TARGET_' },
 };
 
-/** Where the courier finds the store. */
+/** Returns the description of the store for the job's task. */
 export function accessTo(backups: BackupPlace, role: PlaceRole = 'only'): Access {
   const { path } = BEFORE[role];
   return {
@@ -46,7 +46,7 @@ function storeOf({ volumeClaim, s3 }: BackupPlace, role: PlaceRole): StorePlace 
     ...at,
     serverSideEncryption,
     kmsKeyId,
-    // Keys that every store could see would come before the identity of the pod.
+    // Unprefixed credentials would apply to both stores and override the pod's identity.
     ...(role === 'only' || s3.secretName === '' ? {} : { variablePrefix: before.variable }),
     ...(role === 'source' && s3.caSecretName !== ''
       ? { caFile: `${before.path}${PATHS.storeCa}/${CA_FILE}` }
@@ -54,7 +54,7 @@ function storeOf({ volumeClaim, s3 }: BackupPlace, role: PlaceRole): StorePlace 
   };
 }
 
-/** The store knows the cluster by its ServiceAccount, unless another is named. */
+/** Uses the cluster's ServiceAccount to authenticate to the bucket, unless the location names another one. */
 export function withIdentity(backups: BackupPlace, serviceAccountName: string): BackupPlace {
   const { s3 } = backups;
   if (s3 === undefined || s3.serviceAccountName !== '' || serviceAccountName === '') return backups;
@@ -67,7 +67,7 @@ export interface PlaceParts {
   readonly environment: readonly object[];
 }
 
-/** Of the pod. */
+/** Returns the pod's volumes, mounts and environment for a location. */
 export function placeParts(backups: BackupPlace, role: PlaceRole): PlaceParts {
   const { volumeClaim, s3, encryption } = backups;
   const before = BEFORE[role];
@@ -89,7 +89,7 @@ export function placeParts(backups: BackupPlace, role: PlaceRole): PlaceParts {
   return { volumes, mounts, environment: environmentOf(backups, role) };
 }
 
-/** Credentials go where the AWS tools, or the courier, look for them, straight from the user's Secret. */
+/** Passes credentials from the user's Secret directly to the variables that the AWS SDK or the backup job reads. */
 function environmentOf({ s3 }: BackupPlace, role: PlaceRole): readonly object[] {
   if (s3 === undefined) return [];
   const environment: object[] = [];

@@ -1,9 +1,9 @@
-/** By which it is known whether something was made from the same inputs. */
+/** Hashes the inputs of an object, to detect whether it was built from the same inputs. */
 import { utf8 } from '#base/bytes.ts';
 import { crc32c } from '#base/crc32c.ts';
 import { withoutEmpty } from './manifest.ts';
 
-/** 16 hexadecimal digits that change when an input does; what is empty counts as absent. */
+/** Returns 16 hexadecimal digits that change when an input changes. Empty values count as absent. */
 export function contentHash(inputs: object): string {
   const bytes = utf8(JSON.stringify(canonical(inputs)));
   const half = (seed: number): string =>
@@ -11,7 +11,7 @@ export function contentHash(inputs: object): string {
   return half(0) + half(0x9e3779b9);
 }
 
-/** `value` with keys in order and without what is empty. */
+/** Returns `value` with sorted keys and without empty values. */
 function canonical(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(canonical);
   if (typeof value !== 'object' || value === null) return value;

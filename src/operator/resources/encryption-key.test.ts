@@ -7,7 +7,7 @@ test.each([
   ['one key', `2026-01 ${KEY}`],
   ['two keys and a line break at the end', `one ${KEY}\ntwo ${KEY}\n`],
   ['a comment and an empty line', `# made by hand\n\none ${KEY.toUpperCase()}`],
-])('%s is good', (_, text) => {
+])('%s is accepted', (_, text) => {
   expect(encryptionKeyProblem(text)).toBeNull();
 });
 
@@ -16,7 +16,7 @@ test.each([
   ['a key without an id', KEY, 'line 1 is not'],
   ['a short key', `one ${KEY}\ntwo ${KEY.slice(2)}`, 'line 2 is not'],
   ['the same id twice', `one ${KEY}\none ${KEY}`, 'the same key id'],
-])('%s is refused, and not repeated', (_, text, why) => {
+])('%s is refused without printing the key', (_, text, why) => {
   const problem = encryptionKeyProblem(text);
   expect(problem).toContain(why);
   expect(problem).not.toContain('abab');

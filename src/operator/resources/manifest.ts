@@ -1,6 +1,6 @@
 /**
- * What all desired objects share: labels, selectors, owner. The objects are plain JSON with exactly the
- * fields that the operator owns, for server-side apply: a field left out belongs to somebody else.
+ * Builds the labels, selectors and owner references that all desired objects share. The objects are plain JSON for
+ * server-side apply, with exactly the fields that the operator owns. An omitted field is left to other managers.
  */
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -9,14 +9,14 @@ import type { Member } from '#operator/topology/members.ts';
 import { APP_NAME, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import type { Place } from '#api/names.ts';
 
-/** A cluster as its objects see it. */
+/** The cluster details from which its objects are built. */
 export interface ClusterContext extends Place {
   readonly uid: string;
   /** The accepted spec, which may be older than the one in the API server. */
   readonly spec: MemoryClusterSpec;
   /** Namespace of the operator's pods; '' when it does not run in this Kubernetes. */
   readonly operatorNamespace: string;
-  /** The id of user and group of the pods; null: Kubernetes gives one, as OpenShift does. */
+  /** The user and group ID of the pods; null lets the platform assign one, as OpenShift does. */
   readonly userId: number | null;
 }
 
@@ -61,8 +61,8 @@ export function memberLabels(cluster: string, member: Member): Labels {
 }
 
 /**
- * What the scale subresource's `status.selector` selects: the replicas of one shard. An autoscaler takes the number of
- * these pods for that of the replicas, and what they use on average for what each of them uses.
+ * Returns the scale subresource's `status.selector`, which selects the replicas of one shard. An autoscaler treats the
+ * number of these pods as the replica count, and their average usage as the usage per replica.
  */
 export function replicaSelector(cluster: string, shard: string): Labels {
   return { ...clusterSelector(cluster), [LABELS.shard]: shard, [LABELS.role]: 'replica' };
@@ -80,7 +80,7 @@ export function selectorText(selector: Labels): string {
     .join(',');
 }
 
-/** The cluster as the controlling owner: what it owns goes when it goes. */
+/** Returns a controller reference to the cluster, so that the object is deleted with it. */
 export function ownerReference({
   name,
   uid,
@@ -111,7 +111,7 @@ export function ownedMetadata(
   };
 }
 
-/** `object` without what is empty ('', [], {}, undefined): such a field is not ours to own. */
+/** Returns `object` without empty values ('', [], {}, undefined), so that the operator does not own those fields. */
 export function withoutEmpty<T extends object>(object: T): Partial<T> {
   const kept = Object.entries(object).filter(([, value]) => !isEmpty(value));
   return Object.fromEntries(kept) as Partial<T>;

@@ -40,7 +40,7 @@ function choices(changes: Partial<MemberChoices> = {}): MemberChoices {
   };
 }
 
-/** The template of a member's StatefulSet, loosely typed for looking into it. */
+/** Returns the pod template of a member's StatefulSet, loosely typed for inspection. */
 function template(spec: object, changes: Partial<MemberChoices> = {}) {
   const whole = context(spec);
   const all = choices(changes);
@@ -55,7 +55,7 @@ interface PodSpec {
   readonly [field: string]: unknown;
 }
 
-test('a member runs as the id that the operator was given, and as any where it names none', () => {
+test('a member runs as the configured user ID, or as any non-root user if none is configured', () => {
   const security = (userId: number | null): object => {
     const whole = { ...context(), userId };
     const set = memberStatefulSet(whole, DATA, memberInputs(whole, choices()));
@@ -79,7 +79,7 @@ test('the StatefulSet of a data member is exactly that of the golden file', asyn
   await expect(`${text}\n`).toMatchFileSnapshot('member.golden.json');
 });
 
-test('the claim of a member is exactly this', () => {
+test('the claim of a member matches the snapshot', () => {
   const claim = {
     member: DATA,
     generation: 1,
@@ -153,7 +153,7 @@ test('a log member has no client certificate and no memory for keys', () => {
   expect(spec.containers[0].args.join(' ')).not.toMatch(/--maxmemory|--client-tls-dir/);
 });
 
-test('plaintext mounts no client certificate, a Secret of the user is mounted in place of ours', () => {
+test("plaintext mounts no client certificate, and a user's Secret replaces the generated one", () => {
   const secretOf = (spec: object): string | undefined =>
     template(spec).spec.volumes.find((volume) => volume.name === 'client-tls')?.secret?.secretName;
   expect(secretOf({})).toBe('shop-tls');
@@ -161,7 +161,7 @@ test('plaintext mounts no client certificate, a Secret of the user is mounted in
   expect(secretOf({ tls: { secretName: 'mine' } })).toBe('mine');
 });
 
-test('the zone is pinned, preferred or left alone as decided', () => {
+test('the zone is required, preferred or unconstrained according to zoneSpread', () => {
   const affinity = (zoneSpread: MemberChoices['zoneSpread'], zone = 'zone-a') =>
     template({}, { zoneSpread, zone }).spec.affinity.nodeAffinity;
   expect(Object.keys(affinity('Required') ?? {})).toEqual([
@@ -174,7 +174,7 @@ test('the zone is pinned, preferred or left alone as decided', () => {
   expect(affinity('Required', '')).toBe(undefined);
 });
 
-test('scheduling, metadata and pull secrets of the user reach the pod; our labels win', () => {
+test("the user's scheduling, metadata and pull secrets reach the pod, and operator labels take precedence", () => {
   const { metadata, spec } = template({
     scheduling: {
       nodeSelector: { disk: 'fast' },
@@ -204,7 +204,7 @@ test('a suspended cluster has no pods', () => {
   expect(set['spec']).toMatchObject({ replicas: 0 });
 });
 
-test('the hash changes with what a member is made from and with nothing else', () => {
+test("the hash changes with a member's inputs and with nothing else", () => {
   const hash = (spec: object, changes: Partial<MemberChoices> = {}): string =>
     inputsHash(memberInputs(context(spec), choices(changes)));
   const before = hash({});
@@ -237,7 +237,7 @@ test('the hash changes with what a member is made from and with nothing else', (
   expect(new Set([before, ...different]).size).toBe(different.length + 1);
 });
 
-test('the hash of a default member stays what it is, or an upgrade restarts every pod', () => {
+test('the hash of a default member is stable, so that an upgrade does not restart every pod', () => {
   expect(inputsHash(memberInputs(context(), choices()))).toMatchInlineSnapshot(
     `"b9ff3e0be80eb343"`,
   );

@@ -39,7 +39,7 @@ test('without resources a data member gets 100m and 512Mi, a log member 50m and 
   });
 });
 
-test('resources win over the node type, the memory request is the limit', () => {
+test('resources override the node type, and the memory request equals the limit', () => {
   expect(dataResources(spec({ nodeType: 'db.t4g.small' }), TYPES)).toMatchObject({
     limits: { memory: '1400Mi' },
   });
@@ -68,7 +68,7 @@ test('an unknown node type and too little memory are refused with their reason',
   });
 });
 
-test('512Mi of memory are 192Mi for data, which the default volume holds', () => {
+test('a 512Mi limit gives 192Mi for data, which fits the default volume', () => {
   expect(planMemory(512 * MIB, GIB)).toEqual({
     maxmemoryBytes: 192 * MIB,
     oldSpaceMib: 320,
@@ -77,13 +77,13 @@ test('512Mi of memory are 192Mi for data, which the default volume holds', () =>
   });
 });
 
-test('a volume that is too small lowers maxmemory until two images and the log fit', () => {
+test('a volume that is too small lowers maxmemory until two snapshots and the log fit', () => {
   const plan = planMemory(16 * GIB, 2 * GIB);
   expect(plan.storageFits).toBe(false);
   expect(2 * plan.maxmemoryBytes + LOG_BUDGET_BYTES).toBeLessThanOrEqual(2 * GIB);
 });
 
-test('however much memory there is, data get no more than a member can address', () => {
+test('maxmemory never exceeds what a member can address', () => {
   expect(planMemory(36 * GIB, 1000 * GIB).maxmemoryBytes).toBeLessThan(27 * GIB);
   expect(planMemory(200 * GIB, 1000 * GIB).maxmemoryBytes).toBe(27 * GIB);
 });

@@ -1,30 +1,29 @@
 /**
- * How much a member gets and what it makes of it: container resources, maxmemory, the V8 heap, and
- * whether the volume holds it all.
+ * Computes a member's container resources, maxmemory and V8 heap size, and whether its volume is large enough.
  *
- * Invariants: the memory request is the memory limit (a database must not be the node's reserve);
- * maxmemory plus everything else stays below the limit; a volume holds two images and the log.
+ * Invariants: the memory request equals the limit, so a member is not the first to be evicted under memory pressure;
+ * maxmemory plus all overhead stays below the limit; a volume holds two snapshots and the log.
  */
 import { maxmemoryFor } from '#node/config/budget.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
 
 const MIB = 2 ** 20;
-/** What a member can address, without what it keeps free of that. */
+/** The memory that a member can address, minus its reserve. */
 const MOST_DATA_BYTES = 27 * 1024 * MIB;
 
-/** What the transaction log may take of a volume beside two images. */
+/** The volume space for the transaction log, in addition to two snapshots. */
 export const LOG_BUDGET_BYTES = 512 * MIB;
 /**
- * V8's young generation in a data member. What a turn makes (strings of replies, entries of the log) is garbage
- * when the turn is over: twice V8's own size halves how often it is looked through.
+ * V8's semi-space size in a data member. Reply strings and log entries are garbage by the end of an event-loop
+ * iteration, so twice V8's default halves the number of scavenges.
  */
 const SEMI_SPACE_MIB = 32;
-/** The least memory limit of a data member: 32 MiB and more for data. */
+/** The minimum memory limit of a data member. It leaves at least 32 MiB for data. */
 export const LEAST_DATA_MEMORY_BYTES = 320 * MIB;
 export const LEAST_LOG_MEMORY_BYTES = 128 * MIB;
 
-/** A row of the table of node types: quantities. */
+/** The resources of a node type, as Kubernetes quantities. */
 export interface NodeType {
   readonly cpu: string;
   readonly memory: string;
@@ -38,7 +37,7 @@ export interface ContainerResources {
   readonly limits: { readonly cpu?: string; readonly memory: string };
 }
 
-/** Why there are no resources: reasons of the condition Accepted. */
+/** The reason why the requested resources are invalid, for the Accepted condition. */
 export interface ResourceRefusal {
   readonly refused: 'NodeTypeUnknown' | 'MemoryTooSmall';
   readonly message: string;
@@ -47,7 +46,7 @@ export interface ResourceRefusal {
 const DEFAULT_DATA: NodeType = { cpu: '100m', memory: '512Mi' };
 const DEFAULT_LOG: NodeType = { cpu: '50m', memory: '192Mi' };
 
-/** What a data member gets: `spec.resources`, else its node type, else 100m and 512Mi. */
+/** Returns a data member's resources: `spec.resources`, or else its node type, or else 100m and 512Mi. */
 export function dataResources(
   spec: Pick<MemoryClusterSpec, 'resources' | 'nodeType'>,
   nodeTypes: NodeTypes,
@@ -62,7 +61,7 @@ export function dataResources(
   return checked(containerResources(spec.resources, row ?? DEFAULT_DATA), LEAST_DATA_MEMORY_BYTES);
 }
 
-/** What a log member gets: `spec.transactionLog.resources`, else 50m and 192Mi. */
+/** Returns a log member's resources: `spec.transactionLog.resources`, or else 50m and 192Mi. */
 export function logResources(
   spec: Pick<MemoryClusterSpec, 'transactionLog'>,
 ): ContainerResources | ResourceRefusal {
@@ -96,15 +95,15 @@ export interface MemoryPlan {
   readonly maxmemoryBytes: number;
   /** For `--max-old-space-size`. */
   readonly oldSpaceMib: number;
-  /** False: the volume is too small for what the memory would hold, and maxmemory has been lowered. */
+  /** False if the volume is too small for the memory limit, so that maxmemory was lowered. */
   readonly storageFits: boolean;
-  /** The volume that the memory limit asks for. */
+  /** The volume size that the memory limit requires. */
   readonly wantedStorageBytes: number;
 }
 
 /**
- * What a data member does with its memory limit.
- * @param storageBytes the smallest volume of a member, log members included
+ * Divides a data member's memory limit between maxmemory and the V8 heap.
+ * @param storageBytes the smallest volume of any member, including log members.
  */
 export function planMemory(memoryLimitBytes: number, storageBytes: number): MemoryPlan {
   const byMemory = Math.min(MOST_DATA_BYTES, wholeMib(maxmemoryFor(memoryLimitBytes)));
@@ -121,7 +120,7 @@ export function planMemory(memoryLimitBytes: number, storageBytes: number): Memo
   };
 }
 
-/** The smallest volume that `spec` asks for; what a data member holds must fit a log member too. */
+/** Returns the smallest volume size in `spec`. A data member's content must also fit on a log member. */
 export function smallestStorageBytes(
   spec: Pick<MemoryClusterSpec, 'storage' | 'transactionLog'>,
 ): number {
@@ -137,8 +136,8 @@ export function logStorageSize(
 }
 
 /**
- * The bound of V8's old space. It is a bound, not a reservation: with keys and values outside the heap
- * little of it is used, while structures that are still inside must not end the process at maxmemory.
+ * Returns the limit of V8's old space, which is not a reservation. Keys and values are outside the heap, so little of
+ * it is used. The structures that remain on the heap must not exhaust it at maxmemory.
  */
 function oldSpaceMib(maxmemoryBytes: number): number {
   return Math.round(maxmemoryBytes / MIB) + 128;
@@ -149,7 +148,7 @@ export function logOldSpaceMib(memoryLimitBytes: number): number {
   return Math.max(64, Math.floor((memoryLimitBytes / MIB) * 0.5));
 }
 
-/** How V8 is told, on the command line of every member, here and in a pod. */
+/** Returns the V8 command-line flags of a member, for local mode and for pods. */
 export function v8Options(kind: 'data' | 'log', oldSpaceMebibytes: number): readonly string[] {
   const options = [`--max-old-space-size=${oldSpaceMebibytes}`];
   if (kind === 'data') options.push(`--max-semi-space-size=${SEMI_SPACE_MIB}`);

@@ -1,7 +1,6 @@
 /**
- * The arguments of a node process, rendered from values of its option table: a name or a value that the
- * node would refuse cannot be rendered. Process options are arguments in the template; there is no
- * configuration file.
+ * Renders the command-line arguments of a node process through its option table, so that a name or value that the node
+ * would refuse cannot be rendered. All options are arguments in the pod template; there is no configuration file.
  */
 import { invariant } from '#base/invariant.ts';
 import { optionName } from '#node/config/arguments.ts';

@@ -61,7 +61,7 @@ function context(spec: object = {}): ClusterContext {
 
 const clusterNames = stringMatching(/^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$/).filter(isName);
 
-test('every name fits where Kubernetes puts it, for the longest name of a cluster', () => {
+test("every object name fits Kubernetes' limits, even for the longest cluster name", () => {
   const shapes = { numShards: 500, numReplicasPerShard: 0, transactionLog: { copies: 7 } };
   assert(
     property(clusterNames, (cluster) => {
@@ -94,7 +94,7 @@ test('every name fits where Kubernetes puts it, for the longest name of a cluste
   );
 });
 
-test('the generation of a claim reads back, and only from a claim of that member', () => {
+test("a claim's generation is parsed only from a claim of that member", () => {
   expect(claimGeneration('shop-0001-001', claimName('shop-0001-001', 12))).toBe(12);
   expect(claimGeneration('shop-0001-001', 'shop-0001-0012-1')).toBe(undefined);
   expect(claimGeneration('shop-0001-001', 'shop-0001-001-x')).toBe(undefined);
@@ -108,7 +108,7 @@ test('host names are stable DNS names', () => {
   expect(peerDnsNames(place, { name: 'shop-0001-001' })).toContain(host);
 });
 
-/** Does a client that connects to `host` take the certificate of a cluster of so many shards? */
+/** True if a client that connects to `host` accepts the certificate of a cluster with `numShards` shards. */
 function isTrusted(host: string, numShards = 1): boolean {
   const place = context({ numShards });
   const names = servingNames(place, clusterMembers('shop', place.spec)).map((name) =>
@@ -118,7 +118,7 @@ function isTrusted(host: string, numShards = 1): boolean {
   return checkServerIdentity(host, certificate as PeerCertificate) === undefined;
 }
 
-test('the certificate is good for every name by which DNS finds the cluster, and for port-forward', () => {
+test('the certificate is valid for every DNS name of the cluster, and for port-forward', () => {
   for (const service of ['shop', 'shop-primary', 'shop-0001-002', 'shop-0001-002-0.shop-nodes']) {
     for (const rest of ['', '.app', '.app.svc', '.app.svc.cluster.local']) {
       expect([service + rest, isTrusted(service + rest)]).toEqual([service + rest, true]);
@@ -127,18 +127,18 @@ test('the certificate is good for every name by which DNS finds the cluster, and
   for (const host of ['localhost', '127.0.0.1', '::1']) expect(isTrusted(host)).toBe(true);
 });
 
-test('the certificate is good for nothing else in the namespace', () => {
+test('the certificate is valid for no other name in the namespace', () => {
   const others = ['web', 'web.app', 'web.app.svc.cluster.local', 'shop.other', 'shop-0001-l01-0'];
   expect(others.filter((host) => isTrusted(host))).toEqual([]);
 });
 
-test('the certificate of a large cluster stays small: its members have their longer names', () => {
+test('the certificate of a large cluster omits the short member names to stay small', () => {
   expect(isTrusted('shop-0030-002-0.shop-nodes', 30)).toBe(true);
   expect(isTrusted('shop-0001-001-0.shop-nodes', 31)).toBe(false);
   expect(isTrusted('shop-0031-002-0.shop-nodes.app', 31)).toBe(true);
 });
 
-test('a cluster has all its Services in the IP families that are asked for, and else names none', () => {
+test('all Services use the requested IP family policy, and set none by default', () => {
   const policies = (service: object): unknown[] => {
     const whole = context({ service });
     const [member] = clusterMembers('shop', whole.spec);
@@ -155,7 +155,7 @@ test('the Services are exactly those of the golden file', async () => {
   await expect(`${JSON.stringify(made, null, 2)}\n`).toMatchFileSnapshot('services.golden.json');
 });
 
-test('the Service of a member finds its pod alone, ready or not, and is named by the certificate', () => {
+test("a member's Service selects only its pod, ready or not, and the certificate names it", () => {
   const place = context();
   const members = clusterMembers('shop', { ...place.spec, numShards: 2 });
   const { metadata, spec } = memberService(place, members[1]);
@@ -172,19 +172,19 @@ test('the Service of a member finds its pod alone, ready or not, and is named by
   expect(memberDnsNames(place, members)).toContain(memberServiceHost(place, 'shop-0001-002'));
 });
 
-test('no certificate becomes too large for its clients by the names of members', () => {
+test('member names are omitted from a certificate that they would make too large for clients', () => {
   const place = context();
   const many = clusterMembers('shop', { ...place.spec, numShards: 250 });
   expect(memberDnsNames(place, many)).toHaveLength(500);
   expect(memberDnsNames({ ...place, namespace: 'n'.repeat(63) }, many)).toEqual([]);
 });
 
-test('only a cluster of one shard has a Service of its primary', () => {
+test('only a cluster with one shard has a primary Service', () => {
   const names = services(context({ numShards: 2 })).map((service) => service.metadata.name);
   expect(names).toEqual(['shop', 'shop-nodes']);
 });
 
-test('clients of Sentinel reach a cluster of one shard, unless its own port is that of Sentinel', () => {
+test('a cluster with one shard exposes the Sentinel port, unless that is its client port', () => {
   const open = (spec: object): unknown[] => {
     const whole = context(spec);
     const [clients] = services(whole);
@@ -204,7 +204,7 @@ test('clients of Sentinel reach a cluster of one shard, unless its own port is t
   expect(open({ access: { from: [] } })).toEqual([[6379, 26379], []]);
 });
 
-test('one voter of a shard may be missing at a time', () => {
+test('the disruption budget allows one unavailable voter per shard', () => {
   expect(disruptionBudget(context(), '0001', 3)).toMatchInlineSnapshot(`
     {
       "apiVersion": "policy/v1",
@@ -243,7 +243,7 @@ test('one voter of a shard may be missing at a time', () => {
   `);
 });
 
-test('the network policy is exactly this', () => {
+test('the network policy matches the snapshot', () => {
   expect(networkPolicy(context())).toMatchInlineSnapshot(`
     {
       "apiVersion": "networking.k8s.io/v1",
@@ -384,7 +384,7 @@ test('the network policy is exactly this', () => {
   `);
 });
 
-test('who may connect: the namespace with open-access, anyone with an ACL, or who is listed', () => {
+test('the policy admits the namespace with open-access, any client with an ACL, or the listed peers', () => {
   const client = (spec: object, operatorNamespace = 'x'): unknown => {
     const policy = networkPolicy({ ...context(spec), operatorNamespace });
     const { ingress } = policy['spec'] as {
@@ -408,7 +408,7 @@ test('who may connect: the namespace with open-access, anyone with an ACL, or wh
   ]);
 });
 
-test('who may connect is said in words, with what happens to all others and how to admit them', () => {
+test('the description of allowed clients explains what happens to others and how to admit them', () => {
   const said = (spec: object): string => reachableFrom(context(spec));
   expect(said({})).toBe(
     'namespace app only: connections from elsewhere time out, unless access.from admits them',
@@ -425,7 +425,7 @@ test('an operator outside this Kubernetes can reach the admin port', () => {
   expect(JSON.stringify(policy)).toContain('{"ports":[{"port":9443,"protocol":"TCP"}]}');
 });
 
-test('a ServiceAccount is made unless the user brings one, and may do nothing', () => {
+test('a ServiceAccount without a token is created unless the user supplies one', () => {
   expect(serviceAccount(context())).toMatchObject({
     metadata: { name: 'shop' },
     automountServiceAccountToken: false,
@@ -433,7 +433,7 @@ test('a ServiceAccount is made unless the user brings one, and may do nothing', 
   expect(serviceAccount(context({ serviceAccountName: 'mine' }))).toBe(undefined);
 });
 
-test('Secrets hold certificates, the way to connect and no password', () => {
+test('Secrets hold certificates and connection details, but no password', () => {
   const pair = { certificate: 'CERT', key: 'KEY' };
   const identity = { ...pair, ca: 'CA' };
   const member = { name: 'shop-0001-001', shard: '0001', kind: 'data', ordinal: 1 } as const;
@@ -481,7 +481,7 @@ test('the identity of a shard is immutable', () => {
   expect(caConfigMap(context(), 'CA')).toMatchObject({ data: { 'ca.crt': 'CA' } });
 });
 
-test('everything in the namespace belongs to the cluster', () => {
+test('every object is owned by the cluster', () => {
   const owned = [
     ...services(context()),
     disruptionBudget(context(), '0001', 3),

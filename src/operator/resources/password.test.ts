@@ -16,10 +16,10 @@ test.each([
   ['a line end', bytes('correct-horse\n'), /ends with a line end/],
   ['a mark', bytes('\uFEFFcorrect-horse'), /begins with a mark/],
   ['UTF-16', bytes('\uFEFFcorrect-horse', 'utf16le'), /is UTF-16/],
-])('%s that came with the file is told', (_what, password, expected) => {
+])('%s from the source file is reported', (_what, password, expected) => {
   expect(passwordOddity(password)).toMatch(expected);
 });
 
-test('any other bytes are the password as it was meant', () => {
+test('no other bytes in a password cause a warning', () => {
   expect(passwordOddity(bytes(' “p\n\u00a0ä” '))).toBeNull();
 });

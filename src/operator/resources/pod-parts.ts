@@ -1,8 +1,8 @@
-/** What the pods of members and of couriers have in common. They pass Pod Security `restricted`. */
+/** Builds the pod settings that members and backup jobs share. They pass Pod Security `restricted`. */
 
 /**
- * `fsGroup` lets another id read what the volume holds, so the id may change between two starts. It is no
- * input of a member's hash: members take another one when they restart for some other reason.
+ * `fsGroup` makes the volume readable for a new user ID, so the ID may change between starts. The ID is not part of a
+ * member's hash: a member gets the new one when it restarts for another reason.
  */
 export function podSecurity(userId: number | null): object {
   const ids = { runAsUser: userId, runAsGroup: userId, fsGroup: userId };

@@ -1,4 +1,4 @@
-/** What keeps a cluster safe from others: disruption budgets, the network policy, the ServiceAccount. */
+/** Builds a cluster's disruption budgets, network policy and ServiceAccount. */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
@@ -16,9 +16,9 @@ import {
 import { hasSentinel } from './services.ts';
 
 /**
- * One voter of the shard may be missing at a time. Unhealthy pods count as missing (the default policy),
- * so a drain cannot take the second.
- * @param voters as they are now: raised before a promotion, lowered after a removal
+ * Allows one unavailable voter per shard. Unhealthy pods count as unavailable (the default policy), so a drain cannot
+ * evict a second voter.
+ * @param voters the current count. It is raised before a promotion and lowered after a removal.
  */
 export function disruptionBudget(context: ClusterContext, shard: string, voters: number): Manifest {
   return {
@@ -34,7 +34,7 @@ export function disruptionBudget(context: ClusterContext, shard: string, voters:
   };
 }
 
-/** Who may connect to what. Metrics are open to all, because Prometheus may be anywhere. */
+/** Builds the ingress rules of the members. Metrics are open to all, because Prometheus may run anywhere. */
 export function networkPolicy(context: ClusterContext): Manifest {
   const members = { podSelector: { matchLabels: clusterSelector(context.name) } };
   const clients = clientPeers(context.spec);
@@ -62,7 +62,7 @@ export function networkPolicy(context: ClusterContext): Manifest {
   };
 }
 
-/** An empty list of peers means everybody, as in the API; so nobody needs a word of its own. */
+/** An empty list of peers allows all sources, as in the Kubernetes API, so denying all needs its own value. */
 function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] | 'nobody' {
   if (access.from === undefined) return aclName === OPEN_ACCESS ? [{ podSelector: {} }] : [];
   if (access.from.length === 0) return 'nobody';
@@ -73,7 +73,7 @@ function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] 
   );
 }
 
-/** From where clients can connect, for people: a network policy answers nobody, it lets him wait. */
+/** Describes where clients can connect from. A network policy drops other connections silently, so they time out. */
 export function reachableFrom({ spec, namespace }: ClusterContext): string {
   const clients = clientPeers(spec);
   if (clients === 'nobody') return 'nowhere: access.from is empty';
@@ -84,7 +84,10 @@ export function reachableFrom({ spec, namespace }: ClusterContext): string {
     : `the peers in access.from only: ${elsewhere}`;
 }
 
-/** The operator and the cluster's couriers; everybody where the operator may be anywhere. */
+/**
+ * Allows the operator and the cluster's backup jobs, or all sources if the operator runs outside this Kubernetes
+ * cluster.
+ */
 function adminPeers({ name, operatorNamespace }: ClusterContext): readonly object[] {
   if (operatorNamespace === '') return [];
   return [
@@ -100,7 +103,7 @@ function allow(port: number, from: readonly object[]): object {
   return { ports: [{ port, protocol: 'TCP' }], ...(from.length === 0 ? {} : { from }) };
 }
 
-/** The identity of the pods; undefined when the user brings one. It may do nothing. */
+/** Returns the pods' ServiceAccount, which has no permissions, or undefined if the user supplies one. */
 export function serviceAccount(context: ClusterContext): Manifest | undefined {
   if (context.spec.serviceAccountName !== '') return undefined;
   return {

@@ -1,4 +1,4 @@
-/** Secrets and ConfigMaps of a cluster: certificates, how to connect, who the first members were. */
+/** Builds a cluster's Secrets and ConfigMaps: certificates, connection details and bootstrap records. */
 import type { Json } from '#api/object.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
@@ -21,7 +21,7 @@ export interface PemPair {
   readonly key: string;
 }
 
-/** With the CAs that the other side is checked by, PEM, one after the other. */
+/** A certificate and key, with the PEM bundle of CAs that verify the other side. */
 export interface PemIdentity extends PemPair {
   readonly ca: string;
 }
@@ -39,7 +39,7 @@ export function servingSecret(context: ClusterContext, identity: PemIdentity): M
   return tlsSecret(context, servingSecretName(context.name), identityData(identity));
 }
 
-/** The certificate of a member on peer and admin links. */
+/** The certificate of a member for peer and admin connections. */
 export function peerTlsSecret(
   context: ClusterContext,
   member: Member,
@@ -51,9 +51,9 @@ export function peerTlsSecret(
 }
 
 /**
- * What a program needs to connect, besides a user and a password: one that knows clusters by `host` or `uri`, any
- * other by `primaryHost` or `primaryUri`.
- * @param ca PEM; '' without TLS
+ * Builds the Secret with the connection details, without a user or password. Cluster-aware clients use `host` or `uri`;
+ * others use `primaryHost` or `primaryUri`.
+ * @param ca PEM; '' without TLS.
  */
 export function connectionSecret(context: ClusterContext, ca: string): Manifest {
   const host = clientHost(context);
@@ -75,7 +75,7 @@ export function connectionSecret(context: ClusterContext, ca: string): Manifest 
   };
 }
 
-/** The CA that clients check the cluster by; PEM. */
+/** Builds the ConfigMap with the CA (PEM) that clients use to verify the cluster. */
 export function caConfigMap(context: ClusterContext, ca: string): Manifest {
   return {
     apiVersion: 'v1',
@@ -89,9 +89,10 @@ export function caConfigMap(context: ClusterContext, ca: string): Manifest {
 export const IDENTITY_KEY = 'record.json';
 
 /**
- * The bootstrap record of a shard. It is created once, never applied over: creating it decides.
+ * Builds the ConfigMap with a shard's bootstrap record. It is created once and never updated, because creating it forms
+ * the shard.
  *
- * @param isAdopted it is that of volumes that were there
+ * @param isAdopted true if the record was recovered from existing volumes.
  */
 export function identityConfigMap(
   context: ClusterContext,

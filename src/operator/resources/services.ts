@@ -1,6 +1,6 @@
 /**
- * The Services of a cluster: for clients, for members, for the primary of a single shard, and one for each data member,
- * so that clients find it at the same address when its pod was made again.
+ * Builds a cluster's Services: one for clients, one for members, one for the primary of a single shard, and one for
+ * each data member, which keeps the member's address stable when its pod is recreated.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
@@ -27,13 +27,18 @@ export function services(context: ClusterContext): readonly Manifest[] {
   return primaryHost(context) === undefined ? base : [...base, primaryService(context)];
 }
 
-/** Where programs connect that know no clusters; undefined with several shards: no one primary has all keys. */
+/**
+ * Returns the host for clients without cluster support. Undefined with several shards, because no primary has all keys.
+ */
 export function primaryHost(context: ClusterContext): string | undefined {
   if (context.spec.numShards !== 1) return undefined;
   return serviceHost(primaryServiceName(context.name), context);
 }
 
-/** Do data members answer clients of Sentinel? Not with several primaries, nor on a port that is taken. */
+/**
+ * True if data members serve Sentinel clients. This requires a single shard and a client port other than the Sentinel
+ * port.
+ */
 export function hasSentinel({ numShards, port: clientPort }: MemoryClusterSpec): boolean {
   return numShards === 1 && clientPort !== SENTINEL_PORT;
 }
@@ -44,14 +49,16 @@ function clientService(context: ClusterContext): Manifest {
   return clientFacing(context, clientServiceName(context.name), selector, clientPorts(context));
 }
 
-/** Of data members. Pods are not asked to name their Sentinel port: those that are there go on as they are. */
+/**
+ * Returns the client ports of data members. The Sentinel target is a number, so existing pods need no new named port.
+ */
 function clientPorts(context: ClusterContext): readonly object[] {
   const client = port(PORT_NAMES.client, context.spec.port);
   if (!hasSentinel(context.spec)) return [client];
   return [client, { ...port(PORT_NAMES.sentinel, SENTINEL_PORT), targetPort: SENTINEL_PORT }];
 }
 
-/** The primary, for clients that know nothing of clusters. */
+/** The primary, for clients without cluster support. */
 function primaryService(context: ClusterContext): Manifest {
   const selector = {
     ...clusterSelector(context.name),
@@ -85,7 +92,10 @@ function clientFacing(
   };
 }
 
-/** Host names of all members, ready or not: they must find each other before anything is ready. */
+/**
+ * The headless Service for the host names of all members, including unready ones: members must find each other to
+ * become ready.
+ */
 function nodesService(context: ClusterContext): Manifest {
   return {
     apiVersion: 'v1',
@@ -109,8 +119,8 @@ function nodesService(context: ClusterContext): Manifest {
 }
 
 /**
- * One data member, ready or not: a primary may be unready and serve reads, and while there is no pod clients are
- * refused at once.
+ * Builds the Service of one data member, ready or not, because an unready primary may still serve reads. While there is
+ * no pod, connections are refused immediately.
  */
 export function memberService(context: ClusterContext, member: Member): Manifest {
   return {
@@ -129,7 +139,7 @@ export function memberService(context: ClusterContext, member: Member): Manifest
   };
 }
 
-/** Of all Services alike: where clients find the cluster by IPv6, they are sent on to members by IPv6. */
+/** All Services use the same IP families, so that a client that connects over IPv6 is redirected over IPv6. */
 function ipFamilies({ spec }: ClusterContext): object {
   const { ipFamilyPolicy } = spec.service;
   return ipFamilyPolicy === undefined ? {} : { ipFamilyPolicy };

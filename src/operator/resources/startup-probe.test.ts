@@ -6,7 +6,9 @@ import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { startupProbe } from './startup-probe.ts';
 
-/** Against a process that gives these answers, and the last one from then on; 0 breaks the connection. */
+/**
+ * Runs the probe against a server that returns these statuses and then repeats the last one. 0 breaks the connection.
+ */
 async function probe(statuses: readonly number[], patienceSeconds: number) {
   let asked = 0;
   const server = createServer((_, response) => {
@@ -26,12 +28,12 @@ test('the probe waits for the port and for readiness, and no longer', async () =
   expect(await probe([0, 503, 200], 60)).toEqual({ exitCode: 0, asked: 3 });
 });
 
-test('a process that answers is not killed for being unready; one that never does, is', async () => {
+test('the probe passes for a process that responds but is unready, and fails for one that never responds', async () => {
   const ends = await Promise.all([probe([503], 3), probe([0], 1)]);
   expect(ends).toMatchObject([{ exitCode: 0 }, { exitCode: 1 }]);
 });
 
-test('the operator in the chart waits in the same way', () => {
+test("the operator's Deployment in the chart uses the same probe", () => {
   const file = new URL('../../../charts/holdfast/templates/deployment.yaml', import.meta.url);
   expect(readFileSync(file, 'utf8').replaceAll(/\s+/g, ' ')).toContain(
     startupProbe(0).exec.command[2],

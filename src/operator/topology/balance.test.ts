@@ -26,7 +26,9 @@ function rangesOf(slots: ReadonlySet<number>): SlotRange[] {
   return ranges;
 }
 
-/** Moves some slots of the plan at a time, in any order, and plans anew; returns the end and how many moved. */
+/**
+ * Repeatedly migrates a random part of the plan and replans. Returns the final shards and the number of migrated slots.
+ */
 function settle(shards: readonly Owner[], random: Prng): { end: Owner[]; moved: number } {
   let end = [...shards];
   let moved = 0;
@@ -55,7 +57,7 @@ function span(first: number, last: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, at) => first + at);
 }
 
-test('what is in balance stays', () => {
+test('a balanced cluster migrates nothing', () => {
   for (const count of [1, 2, 3, 7, 100, 500]) expect(balance(formed(count)).size).toBe(0);
 });
 
@@ -72,7 +74,7 @@ test('one shard becomes three: each gets one range', () => {
   ]);
 });
 
-test('of a shard that is to go everything goes, to its neighbours', () => {
+test('a shard that is being removed gives all its slots to the other shards', () => {
   const shards = formed(3).map((owner) => ({ ...owner, leaving: owner.name === 's3' }));
   expect([...balance(shards)]).toEqual([
     [
@@ -85,12 +87,12 @@ test('of a shard that is to go everything goes, to its neighbours', () => {
   ]);
 });
 
-test('slots that are on their way are nobody’s, and are left alone', () => {
+test('slots without an owner, such as those in transit, are left alone', () => {
   const shards = [{ name: 's1', slots: [[0, 99]], leaving: false } as const, empty('s2')];
   expect([...balance(shards)]).toEqual([['s1', [{ shard: 's2', slots: [[50, 99]] }]]]);
 });
 
-test('from 3 to 5 to 2 no slot moves in vain, whatever goes first, and ranges stay few', () => {
+test('resharding from 3 to 5 to 2 shards migrates the minimum in any order and keeps ranges few', () => {
   const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
   const random = new Prng(seed);
   for (let round = 0; round < 2; round++) {

@@ -1,22 +1,22 @@
 /**
- * Which slots go where, so that every shard that stays has as many as the others. Pure, and decided anew at each look
- * from who owns what by then.
+ * Computes the slot migrations that give every remaining shard the same number of slots. The functions are pure, and
+ * every reconcile recomputes the plan from the current owners.
  *
- * Invariants: no slot moves that need not, and each moves once, in whatever order they go; sizes differ by at most one
- * in the end; where there is a choice a shard gets what is next to what it has, so that ranges stay few.
+ * Invariants: no slot migrates unnecessarily, and each migrates once, in whatever order the migrations run; final sizes
+ * differ by at most one; given a choice, a shard gets slots adjacent to its own, which keeps ranges few.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { SlotRange } from './slots.ts';
 
-/** A shard with the slots that it owns by its log, in any order. */
+/** A shard and the slots that it owns according to its log, in any order. */
 export interface Owner {
   readonly name: string;
   readonly slots: readonly SlotRange[];
-  /** It is to have none. */
+  /** True if the shard is being removed and must end up with no slots. */
   readonly leaving: boolean;
 }
 
-/** What one shard gives to another. */
+/** The slots that a shard must migrate to one target shard. */
 export interface Gift {
   readonly shard: string;
   readonly slots: readonly SlotRange[];
@@ -24,13 +24,15 @@ export interface Gift {
 
 export const NOBODY = -1;
 
-/** What each shard gives away, by its name; who gives nothing is not in it. Slots that nobody owns stay out of it. */
+/**
+ * Returns each shard's migrations by shard name, omitting shards that have none. Slots without an owner are ignored.
+ */
 export function balance(shards: readonly Owner[]): ReadonlyMap<string, readonly Gift[]> {
   const owner = ownerTable(shards);
   return giftsBetween(shards, owner, balanced(shards, owner));
 }
 
-/** The place of its owner in `shards`, for each slot. */
+/** Returns, for each slot, the index of its owner in `shards`. */
 export function ownerTable(shards: readonly Pick<Owner, 'slots'>[]): Int16Array {
   const owner = new Int16Array(SLOT_COUNT).fill(NOBODY);
   for (const [at, { slots }] of shards.entries()) {
@@ -39,7 +41,7 @@ export function ownerTable(shards: readonly Pick<Owner, 'slots'>[]): Int16Array 
   return owner;
 }
 
-/** Who is to have each slot, so that all have as many. */
+/** Returns the target owner of each slot, so that all shards have the same number. */
 export function balanced(shards: readonly Owner[], owner: Int16Array): Int16Array {
   const next = new Int16Array(SLOT_COUNT).fill(NOBODY);
   hand(owner, next, sharesOf(shards, owner), () => 1);
@@ -47,9 +49,9 @@ export function balanced(shards: readonly Owner[], owner: Int16Array): Int16Arra
 }
 
 /**
- * Hands out the slots that are nobody's in `next`, so that each shard gets about as much as it has room for.
+ * Assigns the slots that have no owner in `next`, so that each shard gets about its remaining capacity.
  *
- * @param room by shard: the weight that it is still to get
+ * @param room for each shard, the weight that it should still get.
  */
 export function hand(
   owner: Int16Array,
@@ -63,7 +65,7 @@ export function hand(
     next[slot] = at;
     room[at] -= weightOf(slot);
   };
-  // Everybody keeps the first of his slots: so it is the same ones however many of the others have left.
+  // Each shard keeps its lowest slots, so the kept slots are the same however many of the others have migrated.
   const isFull = room.map(() => false);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const at = owner[slot];
@@ -85,7 +87,7 @@ export function hand(
   }
 }
 
-/** How many slots move in all. */
+/** Returns the total number of slots to migrate. */
 export function slotsToMove(gifts: ReadonlyMap<string, readonly Gift[]>): number {
   return [...gifts.values()].flat().reduce((sum, { slots }) => sum + countSlots(slots), 0);
 }
@@ -94,7 +96,10 @@ export function countSlots(slots: readonly SlotRange[]): number {
   return slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 }
 
-/** How many slots each shard is to have. Where they do not divide, one more stays with whoever has it already. */
+/**
+ * Returns each shard's target slot count. If the slots do not divide evenly, the extra ones stay with shards that have
+ * them.
+ */
 function sharesOf(shards: readonly Owner[], owner: Int16Array): number[] {
   const sizes = shards.map(() => 0);
   for (const at of owner) if (at !== NOBODY) sizes[at]++;
@@ -105,13 +110,13 @@ function sharesOf(shards: readonly Owner[], owner: Int16Array): number[] {
   const [more, fewer] = [true, false].map((hasMore) =>
     staying.filter((at) => sizes[at] > least === hasMore),
   );
-  // Of those who have too many the one that is nearest to it: it may have given all that it had to.
+  // Among shards with too many slots, prefer the closest to its share: it may have finished its migrations.
   more.sort((one, other) => sizes[one] - sizes[other]);
   for (const at of [...more, ...fewer].slice(0, all % staying.length)) shares[at]++;
   return shares;
 }
 
-/** What has to be given so that `owner` becomes `next`. */
+/** Returns the migrations that turn `owner` into `next`. */
 export function giftsBetween(
   shards: readonly Owner[],
   owner: Int16Array,

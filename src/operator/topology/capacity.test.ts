@@ -3,12 +3,12 @@ import { wantedShards, whyTooFew, whyTooSmall } from './capacity.ts';
 
 const MIB = 2 ** 20;
 
-/** Shards with so many MiB of 1000. */
+/** Returns shards that each use the given MiB out of 1000. */
 function filled(...used: number[]) {
   return used.map((mebibytes) => ({ memoryBytes: mebibytes * MIB, maxmemoryBytes: 1000 * MIB }));
 }
 
-test('fewer shards, and smaller members, need room for all of the data and a fifth besides', () => {
+test('fewer shards or smaller members must hold all the data with 20% to spare', () => {
   expect(whyTooFew(filled(400, 400, 800), 2)).toBe('');
   expect(whyTooFew(filled(400, 400, 801), 2)).toBe(
     'the data takes 1601Mi, and 2 shards have room for 1600Mi (80 % of maxmemory, 1000Mi each)',
@@ -19,7 +19,7 @@ test('fewer shards, and smaller members, need room for all of the data and a fif
   );
 });
 
-test('more shards are wanted above 70 %, fewer when those are half full, and never both', () => {
+test('more shards are recommended above 70%, fewer if those would be at most half full, and the result is stable', () => {
   expect(wantedShards(filled(700, 700))).toBe(2);
   expect(wantedShards(filled(900, 700))).toBe(3);
   expect(wantedShards(filled(2800))).toBe(4);

@@ -1,17 +1,17 @@
 /**
- * Does the data fit into fewer shards, or into smaller members, and how many shards does it want? By what primaries say
- * that it takes. What is left free is for what is written meanwhile, and for slots that are larger than others. Pure.
+ * Checks whether the data fits into fewer shards or smaller members, and recommends a shard count, from the memory
+ * usage that primaries report. The headroom covers concurrent writes and slots of uneven size. The functions are pure.
  */
 import type { MemberStatus } from '#admin-client/wire.ts';
 
 type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'>;
 
 const MOST_FILLED = 0.8;
-/** More shards are wanted where they would be fuller than this, fewer only where those would be at most half full. */
+/** More shards are recommended above this usage. Fewer are recommended only if they would be at most half full. */
 const FULL = 0.7;
 const HALF_FULL = 0.5;
 
-/** Why the data does not fit into `count` shards; '' when it does. */
+/** Returns why the data does not fit into `count` shards, or '' if it fits. */
 export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const { used, least } = sumOf(primaries);
   const room = Math.floor(least * count * MOST_FILLED);
@@ -20,7 +20,7 @@ export function whyTooFew(primaries: readonly Fill[], count: number): string {
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(room)} (${ofEach})`;
 }
 
-/** Why the data of each shard does not fit into members with this `maxmemory`; '' when it does. */
+/** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
 export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
   const used = Math.max(0, ...members.map(({ memoryBytes }) => memoryBytes));
   const room = Math.floor(maxmemoryBytes * MOST_FILLED);
@@ -30,8 +30,8 @@ export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): s
 }
 
 /**
- * How many shards of the present size the data wants. What it says stays the same while the data changes a little, and
- * when there are as many.
+ * Returns the recommended number of shards of the current size. The result is stable under small changes of the data,
+ * and after scaling to it.
  */
 export function wantedShards(primaries: readonly Fill[]): number {
   const { used, least } = sumOf(primaries);

@@ -1,4 +1,7 @@
-/** On which nodes members may run, as Kubernetes' scheduler sees it: node selector, taints and cordons. Pure. */
+/**
+ * Decides which Kubernetes nodes can run members, as the scheduler would: by node selector, taints and cordons. The
+ * functions are pure.
+ */
 
 export interface Taint {
   readonly key: string;
@@ -6,9 +9,9 @@ export interface Taint {
   readonly effect: string;
 }
 
-/** A node as far as it matters here. */
+/** The properties of a node that affect scheduling. */
 export interface NodeFacts {
-  /** '' when it has none. */
+  /** '' if the node has no zone. */
   readonly zone: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
@@ -26,7 +29,9 @@ export interface Scheduling {
   }[];
 }
 
-/** What Kubernetes taints a node with while it has trouble: a zone is chosen for good, and such a node comes back. */
+/**
+ * Taints for temporary node problems. They are ignored, because the zone choice is permanent and such a node recovers.
+ */
 const PASSING: ReadonlySet<string> = new Set([
   'node.kubernetes.io/not-ready',
   'node.kubernetes.io/unreachable',
@@ -54,7 +59,7 @@ export function isEligible(node: NodeFacts, { nodeSelector, tolerations }: Sched
   );
 }
 
-/** Without a key everything is tolerated, without an effect every one. */
+/** A toleration without a key matches every key, and one without an effect matches every effect. */
 function tolerates(toleration: Scheduling['tolerations'][number], taint: Taint): boolean {
   const { key = '', operator = 'Equal', value = '', effect = '' } = toleration;
   if (effect !== '' && effect !== taint.effect) return false;

@@ -1,4 +1,4 @@
-/** What both the operator and local mode decide of a shard, from what its members say. */
+/** Tests the formation decisions that the operator and local mode derive from the members' statuses. */
 import { expect, test } from 'vitest';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { primaryOf, type SeenMember, type ShardFacts, type ShardView, viewShard } from './shard.ts';
@@ -51,7 +51,7 @@ function status(at: number, changes: Partial<MemberStatus> = {}): MemberStatus {
   };
 }
 
-/** The members, each with what `change` says of it; null: it does not answer. */
+/** Returns the members with the status changes from `change`. Null means that the member does not respond. */
 function members(change: (at: number) => Partial<MemberStatus> | null): SeenMember[] {
   return RECORD.voters.map(({ name, kind, host, peerPort }, at) => {
     const changes = change(at);
@@ -85,16 +85,16 @@ const formed = (at: number): Partial<MemberStatus> => ({
     : { role: at === 2 ? 'log' : 'replica' }),
 });
 
-test('a record names every member by the id on its disk and where it is found', () => {
+test('a bootstrap record names every member with its memberId and address', () => {
   expect(view(members(() => ({}))).formation).toEqual({ step: 'record', record: RECORD });
 });
 
-test('no record is made while a member does not answer', () => {
+test('no record is created while a member does not respond', () => {
   const { formation } = view(members((at) => (at === 2 ? null : {})));
   expect(formation).toEqual({ step: 'wait', why: 'shop-0001-l01 does not answer yet' });
 });
 
-test('no record is made when a disk ever belonged to a shard, and both ways out are said', () => {
+test('no record is created if a disk ever belonged to a shard, and the message offers both fixes', () => {
   const { formation } = view(members((at) => (at === 1 ? formed(1) : {})));
   expect(formation).toEqual({
     step: 'blocked',
@@ -108,7 +108,7 @@ test('no record is made when a disk ever belonged to a shard, and both ways out 
   expect(setAside).toMatchObject({ step: 'blocked', reason: 'ForeignVolume' });
 });
 
-test('with a record, members that it names are given it, whoever else is silent', () => {
+test('the members that a record names receive it, even if others do not respond', () => {
   const seen = members((at) => (at === 0 ? null : at === 1 ? formed(1) : {}));
   const { formation } = view(seen, { record: RECORD });
   expect(formation).toEqual({
@@ -118,7 +118,7 @@ test('with a record, members that it names are given it, whoever else is silent'
   });
 });
 
-test('a disk or a record of another cluster stops everything', () => {
+test('a disk or a record of another cluster blocks the shard', () => {
   const foreign = members((at) => ({ ...formed(at), ...(at === 1 ? { clusterId: 'other' } : {}) }));
   expect(view(foreign, { record: RECORD }).formation).toMatchObject({
     reason: 'IdentityConflict',
@@ -132,7 +132,7 @@ test('a disk or a record of another cluster stops everything', () => {
   expect(membership).toBeNull();
 });
 
-test('where a shard was and every disk is empty its data is lost: that is said, and nothing is formed', () => {
+test('a formed shard whose disks are all empty is reported as DataLost and is not formed again', () => {
   const { formation, membership } = view(
     members((at) => ({ memberId: `new${at}` })),
     { record: RECORD },
@@ -151,12 +151,12 @@ test.each([
   ['does not answer', null],
   ['has its disk', formed(1)],
   ['was never given the record', {}],
-])('nothing is called lost while one member %s', (_, changes) => {
+])('data is not reported as lost while one member %s', (_, changes) => {
   const seen = members((at) => (at === 1 ? changes : { memberId: `new${at}` }));
   expect(view(seen, { record: RECORD }).formation.step).not.toBe('blocked');
 });
 
-test('an empty disk that the record does not name joins once a member leads, and is never bootstrapped', () => {
+test('an empty disk that the record does not name joins once there is a leader, and is never bootstrapped', () => {
   const seen = (leads: boolean) =>
     members((at) => {
       if (at === 1) return { memberId: 'new' };
@@ -174,7 +174,7 @@ test('an empty disk that the record does not name joins once a member leads, and
   ]);
 });
 
-test('of two that say they are primary, the newer term is', () => {
+test('of two members that report being the primary, the one with the newer term wins', () => {
   const both = members((at) =>
     at < 2 ? { role: 'primary', lease: true, term: at === 1 ? 8 : 7 } : {},
   );
@@ -182,7 +182,7 @@ test('of two that say they are primary, the newer term is', () => {
   expect(primaryOf(members(() => ({ role: 'primary', lease: false })))).toBeUndefined();
 });
 
-test('a shard that begins with a backup is formed when every first member holds it', () => {
+test('a shard is formed from a backup when every first voter holds its initial snapshot', () => {
   const seed = (digest: string, voters = ['id2', 'id0', 'id1']) => ({
     seed: { digest, records: 3, voters },
   });

@@ -1,10 +1,10 @@
 /**
- * How one shard is formed. Pure; the operator and local mode both go by it.
+ * Decides the next step in forming a shard. The functions are pure, and both the operator and local mode use them.
  *
- * Invariants: a record is made only when every expected member answered, holds what the shard begins with, and
- * no disk among them ever belonged to a shard, or when the disks that did are adopted and agree; where there is a
- * record no other is made, and nobody whom it does not name is bootstrapped, not even when every disk of the shard is
- * lost. Creating the record is what decides; everything before may be repeated.
+ * Invariants: a bootstrap record is created only if every expected member responded and holds the initial snapshot, and
+ * either no disk ever belonged to a shard or the disks that did are adopted and agree. Once a record exists, no other
+ * is created, and only the members that it names are bootstrapped, even if every disk of the shard is lost. Creating
+ * the record is the commit point; all earlier steps can be repeated.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
@@ -13,15 +13,15 @@ import type { SeenMember, ShardFacts } from './shard.ts';
 
 export type FormationStep =
   | { readonly step: 'wait'; readonly why: string }
-  /** Nothing may be done without a person. */
+  /** Nothing can be done without an administrator. */
   | {
       readonly step: 'blocked';
       readonly reason: 'ForeignVolume' | 'IdentityConflict' | 'DataLost';
       readonly message: string;
     }
-  /** Make this the record, unless there is one by now. */
+  /** Create this record, unless one exists by now. */
   | { readonly step: 'record'; readonly record: BootstrapRecord }
-  /** Give these members the record. */
+  /** Send the record to these members. */
   | {
       readonly step: 'bootstrap';
       readonly members: readonly string[];
@@ -39,9 +39,9 @@ export function nextFormationStep(facts: ShardFacts, now: string): FormationStep
 }
 
 /**
- * Whose disks are in the way, and the ways out.
- * @param what plural, with names
- * @param ids of the clusters that they belong to, '' for one that is not known
+ * Describes volumes of another cluster that block formation, and how to resolve it.
+ * @param what a plural noun with names, such as "volumes of shop-0001-001".
+ * @param ids the IDs of the clusters that they belong to; '' for an unknown one.
  */
 export function describeForeign(
   what: string,
@@ -51,11 +51,11 @@ export function describeForeign(
   const [id = ''] = ids;
   if (ids.size > 1 || id === '') {
     const whose = ids.size > 1 ? `different clusters (${[...ids].join(', ')})` : 'another cluster';
-    return `the ${what} belong to ${whose}; nothing is formed over them: ${removeDisks} to begin empty`;
+    return `the ${what} belong to ${whose} and will not be overwritten: ${removeDisks} to start empty`;
   }
   return (
-    `the ${what} hold the data of the cluster ${id}: set storage.adoptClusterId to ${id} to go on with it, ` +
-    `or ${removeDisks} to begin empty`
+    `the ${what} hold the data of the cluster ${id}: set storage.adoptClusterId to ${id} to adopt it, ` +
+    `or ${removeDisks} to start empty`
   );
 }
 
@@ -70,7 +70,7 @@ function beforeRecord(facts: ShardFacts, now: string): FormationStep {
     return adopt(facts, members);
   }
   if (facts.grants === null) {
-    return { step: 'wait', why: 'who owns which slots is not known now' };
+    return { step: 'wait', why: 'the current slot owners are unknown' };
   }
   const formed = members.filter(({ status }) => status.formed || status.disk.everFormed);
   if (formed.length === 0) {
@@ -84,7 +84,7 @@ function beforeRecord(facts: ShardFacts, now: string): FormationStep {
   return foreign(describeForeign(`volumes of ${names}`, ids, facts.remedies.removeDisks));
 }
 
-/** The digest of what all members of a shard hold for it to begin with; null when they do not. */
+/** Returns the digest of the initial snapshot if all members hold the same one, otherwise null. */
 export function commonSeed(
   members: readonly { readonly status: Pick<MemberStatus, 'seed'> | null }[],
 ): string | null {
@@ -92,17 +92,17 @@ export function commonSeed(
   return others.every((digest) => digest === first) ? first : null;
 }
 
-/** A shard that begins with a backup is formed only by members that all hold it. */
+/** Returns why the shard must wait for its initial snapshot, or null. All first voters must hold it. */
 function whyUnseeded({ seed }: ShardFacts, members: readonly Answering[]): string | null {
   if (seed === undefined) return null;
-  if (seed === null) return 'what the shard begins with is not there yet';
+  if (seed === null) return 'the initial snapshot has not been uploaded yet';
   const ids = new Set(members.map(({ status }) => status.memberId));
   for (const { name, status } of members) {
-    if (status.seed?.digest !== seed) return `${name} has not got what the shard begins with`;
-    // it says who the first voters are, and would not take a record that names others
+    if (status.seed?.digest !== seed) return `${name} does not have the initial snapshot`;
+    // The snapshot names the first voters, and the member would refuse a record that names others.
     const { voters } = status.seed;
     if (voters.length !== ids.size || !voters.every((id) => ids.has(id))) {
-      return `what ${name} holds for the shard to begin with is for other members`;
+      return `the initial snapshot on ${name} was created for other members`;
     }
   }
   return null;
@@ -113,9 +113,9 @@ function foreign(message: string): FormationStep {
 }
 
 /**
- * The record of a shard that was formed before is the one that its disks keep, to the letter: members derive more
- * from it than whom it names. It is given back when the shard leads itself again, since only then it is known which
- * settings were its last.
+ * Recovers the record of a previously formed shard from its disks. It must be identical, because members derive more
+ * than the voters from it. It is restored only once the shard has a leader, because only then are the shard's latest
+ * settings known.
  */
 function adopt(facts: ShardFacts, members: readonly Answering[]): FormationStep {
   const { shard, clusterId, slots } = facts;
@@ -123,8 +123,8 @@ function adopt(facts: ShardFacts, members: readonly Answering[]): FormationStep 
   const [record] = disks.map(({ status }) => status.record ?? null);
   if (record === undefined) {
     return foreign(
-      `no volume of shard ${shard} holds anything of the cluster ${clusterId}; without ` +
-        'storage.adoptClusterId the shard begins empty',
+      `no volume of shard ${shard} holds data of the cluster ${clusterId}; remove ` +
+        'storage.adoptClusterId to start the shard empty',
     );
   }
   const mute = disks.find(({ status }) => (status.record ?? null) === null);
@@ -133,26 +133,28 @@ function adopt(facts: ShardFacts, members: readonly Answering[]): FormationStep 
   }
   const other = disks.find(({ status }) => lifeOf(status.record) !== lifeOf(record));
   if (other !== undefined) {
-    return foreign(`the volumes of ${disks[0].name} and ${other.name} are of different shards`);
+    return foreign(`the volumes of ${disks[0].name} and ${other.name} belong to different shards`);
   }
   const isItsOwn = record.clusterId === clusterId && record.shard === shard;
-  // Where slots can move, those that it was formed with say nothing.
+  // If slots can migrate, the slots in the record need not match.
   const areItsOwn =
     facts.grants !== undefined || JSON.stringify(record.slots) === JSON.stringify([slots]);
   if (!isItsOwn || !areItsOwn) {
     const has = `shard ${record.shard} of ${record.clusterId} with the slots ${record.slots.join(', ')}`;
-    return foreign(`the volumes of shard ${shard} are of ${has}, and not with ${slots.join('-')}`);
+    return foreign(
+      `the volumes of shard ${shard} belong to ${has}, but the expected slots are ${slots.join('-')}`,
+    );
   }
   return leads(disks) ? { step: 'record', record } : awaitLeader(facts, disks);
 }
 
-/** What two shards never have in common. */
+/** Returns a string that uniquely identifies the shard of a record. */
 function lifeOf(record: BootstrapRecord | null | undefined): string {
   const ids = record?.voters.map(({ memberId }) => memberId);
   return JSON.stringify([record?.clusterId, record?.shard, record?.createdAt, record?.slots, ids]);
 }
 
-/** Somebody leads, and has applied all that its log says. */
+/** True if there is a leader and it has applied its whole log. */
 function leads(disks: readonly Answering[]): boolean {
   const leader = leaderAmong(disks);
   const status = disks.find(({ name }) => name === leader?.name)?.status;
@@ -165,12 +167,12 @@ function awaitLeader({ shard }: ShardFacts, disks: readonly Answering[]): Format
     .map(({ status }) => status)
     .toSorted((one, other) => other.configIndex - one.configIndex);
   const left = newest.voters.filter((id) => disks.some(({ status }) => status.memberId === id));
-  // Before its log is open a member names no voters.
+  // A member reports no voters until its log is open.
   if (newest.voters.length === 0 || left.length > newest.voters.length / 2) {
     return { step: 'wait', why: `shard ${shard} has no leader yet` };
   }
   const count = `${left.length} of ${newest.voters.length}`;
-  return foreign(`shard ${shard} has only ${count} volumes of its voters, which is no majority`);
+  return foreign(`shard ${shard} has the volumes of only ${count} voters, which is not a majority`);
 }
 
 function withRecord(
@@ -190,7 +192,7 @@ function withRecord(
       const message = `the volume of ${name} belongs to the cluster ${status.clusterId}`;
       return { step: 'blocked', reason: 'IdentityConflict', message };
     }
-    // An empty disk whom the record does not name is a new member: it joins by a membership change.
+    // An empty disk that the record does not name is a new member, which joins by a membership change.
     const isNamed = record.voters.some(
       (voter) => voter.name === name && voter.memberId === status.memberId,
     );
@@ -199,8 +201,8 @@ function withRecord(
   }
   if (strangers === members.length) {
     const message =
-      `every member of shard ${shard} has an empty disk: what the shard held is lost, unless its volumes can be ` +
-      `brought back. Nothing is formed in its place. To begin it empty, ${remedies.beginEmpty}`;
+      `every member of shard ${shard} has an empty disk: its data is lost unless its volumes can be ` +
+      `restored. The shard is not recreated automatically. To start it empty, ${remedies.beginEmpty}`;
     return { step: 'blocked', reason: 'DataLost', message };
   }
   return unformed.length > 0

@@ -1,6 +1,6 @@
 /**
- * With which slots new shards are formed: those of a cluster that begins with its share of all; one that is added to
- * others with none, or with what was lost and is nobody's. Pure.
+ * Decides the slots with which new shards are formed. A shard of a new cluster gets an equal share. A shard that is
+ * added later gets none, or the slots that have lost their owner. The functions are pure.
  */
 import { unownedSlots } from './resharding.ts';
 import type { ShardView } from './shard.ts';
@@ -9,15 +9,15 @@ import type { SlotRange } from './slots.ts';
 
 export interface GrantFacts {
   readonly isFormed: (shard: string) => boolean;
-  /** All slots have been served once: from then on they may have moved. */
+  /** True once all slots have been served. From then on, they may have migrated. */
   readonly hasServed: boolean;
-  /** Who owned what at an earlier look. */
+  /** The slots that each shard owned in an earlier reconcile. */
   readonly before: readonly { readonly name: string; readonly slots: readonly string[] }[];
   /** @param grants as in `ShardFacts` */
   readonly view: (shard: PlannedShard, grants?: readonly SlotRange[] | null) => ShardView;
 }
 
-/** All shards that are planned, in their order. */
+/** Returns a view of each planned shard, in order. */
 export function viewShards(
   planned: readonly PlannedShard[],
   { isFormed, hasServed, before, view }: GrantFacts,
@@ -36,7 +36,7 @@ export function viewShards(
   return planned.map((shard) => {
     const seen = known.get(shard.name);
     if (seen !== undefined) return seen;
-    // What a shard had whose disks were lost is nobody's, and goes to the one that takes its place.
+    // The slots of a shard whose disks were lost have no owner, and go to its replacement.
     const { slots } = shard;
     if (free !== null && slots !== null && free.some((range) => isWithin(slots, range))) {
       return view(shard, [slots]);

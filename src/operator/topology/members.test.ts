@@ -29,7 +29,7 @@ test.each([
   },
 );
 
-test('the voters of a shard are odd and at least as many as copies', () => {
+test('the number of voters in a shard is odd and at least copies', () => {
   assert(
     property(integer({ min: 0, max: 5 }), copies, (numReplicasPerShard, least) => {
       const { data, log } = memberCounts({
@@ -65,7 +65,7 @@ test('growing never renames a member', () => {
   );
 });
 
-test('a member name reads back, with any cluster name', () => {
+test('a member name can be parsed for any cluster name', () => {
   expect(parseMemberName('shop-0001-001')).toEqual({
     cluster: 'shop',
     name: 'shop-0001-001',

@@ -1,11 +1,11 @@
 /**
- * Which members a cluster shall have: names, kinds, how many of each. Names are stable: growing adds
- * names at the end, shrinking takes them from the end, and a name never changes its meaning.
+ * Computes the names, kinds and counts of a cluster's members. Names are stable: scaling out appends names, scaling in
+ * removes them from the end, and a name never changes its meaning.
  */
 
 export type MemberKind = 'data' | 'log';
 
-/** One member by its place in the cluster. */
+/** A member, identified by its shard, kind and ordinal. */
 export interface Member {
   /** `shop-0001-001` (data) or `shop-0001-l01` (log). */
   readonly name: string;
@@ -13,11 +13,11 @@ export interface Member {
   readonly kind: MemberKind;
   /** From 1, among the members of its shard and kind. */
   readonly ordinal: number;
-  /** It is there, and its shard is to do without it. */
+  /** True if the member exists but is to be removed from its shard. */
   readonly leaving?: boolean;
 }
 
-/** Members of one shard. */
+/** The number of members of each kind in one shard. */
 export interface MemberCounts {
   readonly data: number;
   readonly log: number;
@@ -64,7 +64,7 @@ export function memberName(
 
 const MEMBER_NAME = /^(.+)-([0-9]{4})-(?:([0-9]{3})|l([0-9]{2}))$/;
 
-/** What a member's name says; undefined when it is not the name of a member. */
+/** Parses a member name. Returns undefined if the name is not valid. */
 export function parseMemberName(name: string): (Member & { readonly cluster: string }) | undefined {
   const [, cluster, shard, data, log] = MEMBER_NAME.exec(name) ?? [];
   if (cluster === undefined || shard === undefined) return undefined;
@@ -93,8 +93,8 @@ export function clusterMembers(cluster: string, shape: Shape): readonly Member[]
 }
 
 /**
- * Who there is to look after: the members that a cluster shall have, and those that are there though nobody wants them
- * (any more). Shard by shard, each kind in order.
+ * Returns the members to reconcile: the desired ones, plus existing ones that are no longer desired and are marked as
+ * leaving. They are sorted by shard, kind and ordinal.
  */
 export function withLeaving(
   wanted: readonly Member[],

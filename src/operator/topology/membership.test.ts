@@ -29,7 +29,7 @@ function follower(memberId: string, changes: Partial<SeatFollower> = {}): SeatFo
   return { memberId, name: '', caughtUp: true, lostLog: false, ...changes };
 }
 
-/** a1 of s-1 leads in term 4 and says this. */
+/** Member s-1 (memberId a1) is the leader in term 4 and reports this configuration. */
 function leads(config: Config): Seat {
   const { voters, learners = [], configIndex = 7, commitIndex = 9 } = config;
   const others = [...voters, ...learners].filter((id) => id !== 'a1');
@@ -85,14 +85,14 @@ function next(...seats: Seat[]): MembershipStep {
 const HEALTHY = { voters: ['a1', 'b1', 'c1'] };
 const PLANNED = { leader: 's-1', configIndex: 7, term: 4 };
 
-test('a shard whose members all vote is left alone, also while one of them is down', () => {
+test('a shard whose members all vote needs no change, even while one of them is down', () => {
   expect(next(leads(HEALTHY), follows('s-2', 'b1'), follows('s-3', 'c1'))).toEqual({
     step: 'settled',
   });
   expect(next(leads(HEALTHY), silent('s-2'), follows('s-3', 'c1'))).toEqual({ step: 'settled' });
 });
 
-test('an empty disk joins, listens, votes when it has the log, and then takes the old place', () => {
+test('a member with an empty disk joins, becomes a learner, is promoted, and then its old memberId is removed', () => {
   expect(next(leads(HEALTHY), empty('s-2', 'b2'), follows('s-3', 'c1'))).toEqual({
     step: 'join',
     member: 's-2',
@@ -132,7 +132,7 @@ test('an empty disk joins, listens, votes when it has the log, and then takes th
   expect(next(leads({ voters: ['a1', 'c1', 'b2'] }), ...rest)).toEqual({ step: 'settled' });
 });
 
-test('nothing is planned while a change is not committed, or nobody leads', () => {
+test('nothing is planned while a change is uncommitted or there is no leader', () => {
   const pending = { ...HEALTHY, learners: ['b2'], configIndex: 10, commitIndex: 9 };
   const rest = [follows('s-2', 'b2'), follows('s-3', 'c1')];
   expect(next(leads(pending), ...rest)).toEqual({
@@ -145,7 +145,7 @@ test('nothing is planned while a change is not committed, or nobody leads', () =
   });
 });
 
-test('who leads without a lease, or in an older term than another, is not asked', () => {
+test('a leader without a lease, or in an older term than another leader, is not used', () => {
   const alone = leads(HEALTHY);
   const noLease = { name: 's-1', status: { ...(alone.status as SeatStatus), lease: false } };
   expect(next(noLease, empty('s-2', 'b2'), follows('s-3', 'c1'))).toEqual({ step: 'leaderless' });
@@ -158,7 +158,7 @@ test('who leads without a lease, or in an older term than another, is not asked'
   });
 });
 
-test('nobody is promoted or removed where the rest has no majority in touch', () => {
+test('no member is promoted or removed if the result would have no reachable majority', () => {
   const rest = [follows('s-2', 'b2'), follows('s-3', 'c1')];
   const late = follower('c1', { caughtUp: false });
   const learner = {
@@ -174,9 +174,9 @@ test('nobody is promoted or removed where the rest has no majority in touch', ()
   expect(next(leads(promoted), ...rest)).toMatchObject({ step: 'wait' });
 });
 
-test('a memberId that may be the one of a silent member is never removed', () => {
+test('a memberId that may belong to an unreachable member is never removed', () => {
   const config = { voters: ['a1', 'c1', 'b2', 'x'] };
-  // x was once at s-3 or is s-3's now: only s-3 can tell, or who has heard of x
+  // x is a past or the current memberId of s-3. Only s-3, or a leader that knows x's name, can resolve that.
   expect(next(leads(config), follows('s-2', 'b2'), silent('s-3'))).toEqual({ step: 'settled' });
   const followers = [
     follower('c1', { caughtUp: false }),
@@ -203,12 +203,12 @@ test('a disk that is lost again before its promotion leaves no learner behind', 
   });
 });
 
-test('a learner that does not answer for a while stays one', () => {
+test('a temporarily unreachable learner is not removed', () => {
   const config = { ...HEALTHY, learners: ['b2'], followers: [follower('b2', { name: 's-2' })] };
   expect(next(leads(config), silent('s-2'), follows('s-3', 'c1'))).toEqual({ step: 'settled' });
 });
 
-test('a removed member that comes back gives its memberId up, and so does one whose disk was set back', () => {
+test('a removed member that returns gives up its memberId, and so does one whose disk was rolled back', () => {
   const replaced = { voters: ['a1', 'c1', 'b2'] };
   const aside = { step: 'set-aside', member: 's-2', configIndex: 7, term: 4 };
   expect(next(leads(replaced), follows('s-2', 'b1'), follows('s-3', 'c1'))).toEqual({
@@ -227,7 +227,7 @@ test('a removed member that comes back gives its memberId up, and so does one wh
   expect(next(leads(alone), follows('s-2', 'b1'), silent('s-3'))).toMatchObject({ step: 'wait' });
 });
 
-test('a member that still opens its log is not let in: it may be one that was removed', () => {
+test('a member that is still opening its log is not added, because it may have been removed', () => {
   const replaced = { voters: ['a1', 'c1', 'b2'] };
   const opening = follows('s-2', 'b1', { voters: [], term: 0, leader: '' });
   expect(next(leads(replaced), opening, follows('s-3', 'c1'))).toEqual({ step: 'settled' });
@@ -239,14 +239,14 @@ test('the first voters are bootstrapped, not joined', () => {
   });
 });
 
-test('a member of an earlier version that does not say who has caught up is not relied on', () => {
+test("a leader of an earlier version that does not report its followers' progress causes a wait", () => {
   const { status, name } = leads({ ...HEALTHY, learners: ['b2'] });
   const { followers: _, ...older } = status as SeatStatus;
   const seats = [{ name, status: older }, follows('s-2', 'b2'), follows('s-3', 'c1')];
   expect(nextMembershipStep(RECORD, seats)).toMatchObject({ step: 'wait' });
 });
 
-/** A shard as its steps see it: commits at once, and knows who is there. */
+/** A model of a shard that commits every change immediately and knows which members are up. */
 class Model {
   readonly disks = ['a1', 'b1', 'c1'];
   readonly formed = new Set(this.disks);
@@ -256,7 +256,7 @@ class Model {
   lost = 0;
   steps = 0;
 
-  /** Seat `leader` leads; those in `down` do not answer. */
+  /** Returns the members' statuses. `leader` is the leader's index, and members in `down` do not respond. */
   look(leader: number, down: ReadonlySet<number>, caughtUp: boolean): Seat[] {
     const here = (id: string): boolean => {
       const seat = this.disks.indexOf(id);
@@ -301,7 +301,7 @@ class Model {
   }
 }
 
-test('whatever disks are lost, one after another, every seat votes in the end and nobody else', () => {
+test('after any sequence of disk losses, the voters are exactly the current members', () => {
   let steps = 0;
   for (let seed = 1; seed <= 300; seed++) {
     const random = new Prng(seed);
@@ -316,7 +316,7 @@ test('whatever disks are lost, one after another, every seat votes in the end an
         const leader = leaders[random.below(leaders.length)];
         model.do(nextMembershipStep(RECORD, model.look(leader, down, random.chance(0.7))));
       }
-      // a disk is lost only where the others go on
+      // A disk is lost only if the other members keep a majority.
       const settled =
         model.voters.length === 3 && model.disks.every((id) => model.voters.includes(id));
       const learning = model.disks.filter((id) => !model.voters.includes(id));
