@@ -1,4 +1,4 @@
-/** Snapshots: what is dropped from the log, and what a member gets instead of it (SPEC R12, R13). */
+/** Tests log compaction, and snapshot installation on members that need compacted entries (SPEC R12, R13). */
 import { expect, test } from 'vitest';
 import { ENTRY_CONFIG } from './entry.ts';
 import { encodeMembership } from './membership.ts';
@@ -6,7 +6,7 @@ import { Raft } from './raft.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 import { entry, metaOf, Solo, TIMEOUT_MS } from './testing/solo.ts';
 
-/** A leader with `length` entries that b has; c has answered nothing and lacks what is dropped, up to `dropped`. */
+/** Returns a leader with `length` entries, all on b, and a log compacted up to `dropped`. c has not replied yet. */
 function leader(length: number, dropped: number, learners = ''): Solo {
   const a = new Solo('abc', { learners });
   a.lead();
@@ -18,20 +18,20 @@ function leader(length: number, dropped: number, learners = ''): Solo {
   return a;
 }
 
-/** c, or another member, says that its log ends at `hintIndex`. */
+/** Delivers an append rejection, by default from c, with the hint that its log ends at `hintIndex`. */
 function refuse(a: Solo, index: number, hintIndex = 0, from = 'c'): void {
   const hintTerm = hintIndex === 0 ? 0 : 1;
   a.hear('append-reply', from, { sentMs: a.nowMs, accepted: false, index, hintIndex, hintTerm });
 }
 
-/** b leads and offers `meta`. */
+/** Delivers an offer of the snapshot `meta` from leader b. */
 function offer(a: Solo, meta: SnapshotMeta, sentMs = 0, term = a.raft.term): void {
   a.hear('offer', 'b', { term, meta, sentMs });
 }
 
 const NOTHING = { prevIndex: 0, prevTerm: 0, commit: 0, sentMs: 0, entries: [] };
 
-test('a log that this core cannot have left stops the process', () => {
+test('an inconsistent recovered log violates an invariant', () => {
   const start = (change: (solo: Solo) => object, words: string): void => {
     const solo = new Solo('abc', { log: [1, 1, 2], snapshot: metaOf(2, 1) });
     const recovered = { ...solo.disk.recover(solo.membership), ...change(solo) };
@@ -62,7 +62,7 @@ test('a log that this core cannot have left stops the process', () => {
   start(() => ({ configEntries: [config] }), 'agree on the membership');
 });
 
-test('a member starts after its snapshot: commit, what is handed out, and membership', () => {
+test('a member starts with the commit index, next entry to apply and membership of its snapshot', () => {
   const membership = { voters: ['a', 'b'], learners: ['x'] };
   const payload = encodeMembership(membership);
   const a = new Solo('abc', { log: [1, 1, 2, 2] });
@@ -77,7 +77,7 @@ test('a member starts after its snapshot: commit, what is handed out, and member
   expect(a.committed.map(({ index }) => index)).toEqual([4]);
 });
 
-test('§5.3 who needs what the log lacks is offered the newest file, again when it answers a heartbeat', () => {
+test('§5.3 a follower that needs compacted entries is offered the newest snapshot, again after each heartbeat reply', () => {
   const a = leader(9, 5);
   a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
   const first = a.take('offer');
@@ -95,7 +95,7 @@ test('§5.3 who needs what the log lacks is offered the newest file, again when 
   expect(a.take('append').map(({ to }) => to)).toEqual(['b']);
 });
 
-test('§5.3 after it has the file it gets what follows, or another file if that is not kept either', () => {
+test('§5.3 after a snapshot a follower gets the next entries, or a newer snapshot if those are compacted too', () => {
   const a = leader(9, 5);
   refuse(a, 1);
   a.take('append');
@@ -113,7 +113,7 @@ test('§5.3 after it has the file it gets what follows, or another file if that 
   expect(b.take('append')).toMatchObject([{ to: 'c', prevIndex: 8, entries: [{ index: 9 }] }]);
 });
 
-test('a follower in the middle of its log is offered a file when the leader drops what it lacks', () => {
+test('a replicating follower is offered a snapshot when the leader compacts entries that it still needs', () => {
   const a = leader(3, 1);
   a.ack('c', 2);
   for (let index = 4; index <= 12; index++) a.propose(900);
@@ -131,7 +131,7 @@ test('a follower in the middle of its log is offered a file when the leader drop
   expect(a.raft.progress()[1].offeredIndex).toBe(10);
 });
 
-test('who lost what it had acknowledged is offered nothing, and a file does not make it count', () => {
+test('a follower that lost acknowledged entries is offered no snapshot and never counts again', () => {
   const a = leader(9, 2);
   a.ack('c', 7);
   a.pass(10);
@@ -144,7 +144,7 @@ test('who lost what it had acknowledged is offered nothing, and a file does not 
   expect(a.raft.progress()[1]).toMatchObject({ match: 0, lostLog: true });
 });
 
-test('a member that needs a file is no target of a hand-over, and is not promoted', () => {
+test('a member that needs a snapshot cannot receive leadership or be promoted', () => {
   const a = leader(9, 5, 'd');
   refuse(a, 1);
   refuse(a, 1, 0, 'd');
@@ -153,7 +153,7 @@ test('a member that needs a file is no target of a hand-over, and is not promote
   expect(a.raft.proposeMembership(promote, 0, a.nowMs)).toEqual({ refused: 'NotCaughtUp' });
 });
 
-test('§5.3 what is offered and here is acknowledged like an append', () => {
+test('§5.3 an offer of a snapshot that the log already covers is acknowledged like an append', () => {
   const a = new Solo('abc', { log: [1, 1, 1] });
   offer(a, metaOf(2, 1), 7, 2);
   expect(a.take('append-reply'), 'its term is not on disk yet').toEqual([]);
@@ -162,7 +162,7 @@ test('§5.3 what is offered and here is acknowledged like an append', () => {
   expect([a.raft.commitIndex, a.raft.leaderId, a.fetches]).toEqual([2, 'b', []]);
 });
 
-test('§5.3 what is not here is to be fetched, as often as it is offered, and the leader is heeded', () => {
+test('§5.3 each offer of a missing snapshot requests a fetch and counts as a heartbeat', () => {
   const a = new Solo('abc', { log: [1, 1, 2], term: 3 });
   a.pass(TIMEOUT_MS - 5);
   const meta = metaOf(3, 3);
@@ -181,7 +181,7 @@ test('§5.3 what is not here is to be fetched, as often as it is offered, and th
   expect(a.raft.term).toBe(3);
 });
 
-test('a file is fetched, or named, only once the term that makes it known is on disk', () => {
+test('a snapshot is fetched or published only after the term in which it is known to be committed is durable', () => {
   const a = new Solo('abc', { log: [1] });
   offer(a, metaOf(5, 4), 0, 4);
   a.act();
@@ -195,7 +195,7 @@ test('a file is fetched, or named, only once the term that makes it known is on 
   expect(a.raft.settledIndex).toBe(1);
 });
 
-test('§5.3 a log restarts after what is installed; the leader hears of it when that is on disk', () => {
+test('§5.3 the log restarts after an installed snapshot, and the leader is notified once that is durable', () => {
   const membership = { voters: ['a', 'b', 'd'], learners: ['c'] };
   const meta = metaOf(6, 3, { configIndex: 5, membership });
   const a = new Solo('abc', { log: [1, 1, 2], term: 3 });
@@ -225,7 +225,7 @@ test('§5.3 a log restarts after what is installed; the leader hears of it when 
   expect([a.raft.firstIndex, a.raft.lastIndex, a.raft.configIndex]).toEqual([7, 7, 5]);
 });
 
-test('§5.3 a crash between a file’s name and the log’s restart leaves a log that begins after the file', () => {
+test('§5.3 after a crash between publishing a snapshot and restarting the log, the log starts after the snapshot', () => {
   for (const log of [[1], [1, 1, 1, 1, 1, 1]]) {
     const a = new Solo('abc', { log, term: 3 });
     a.disk.publish(metaOf(4, 3));
@@ -237,7 +237,7 @@ test('§5.3 a crash between a file’s name and the log’s restart leaves a log
   }
 });
 
-test('§5.3 a log that has the file’s last entry goes on after it; the file brings the state machine there', () => {
+test('§5.3 a log that has the last entry of the snapshot is kept, and only later entries are applied', () => {
   const a = new Solo('abc', { log: [1] });
   offer(a, metaOf(3, 1), 5, 2);
   const entries = [entry(2, 1), entry(3, 1), entry(4, 2)];
@@ -253,7 +253,7 @@ test('§5.3 a log that has the file’s last entry goes on after it; the file br
   expect(a.raft.firstIndex).toBe(4);
 });
 
-test('a file is not installed where everything in it is known to be committed, nor on a leader', () => {
+test('a snapshot is not installed on a leader, or if the commit index already covers it', () => {
   const a = leader(5, 2);
   expect(a.raft.install(metaOf(9, 1), a.nowMs)).toBe(false);
   a.raft.stepDown(a.nowMs);
@@ -261,7 +261,7 @@ test('a file is not installed where everything in it is known to be committed, n
   expect([a.raft.lastIndex, a.raft.firstIndex]).toEqual([5, 3]);
 });
 
-test('after a change of leader nobody is told of an install but by the answers that it asks for', () => {
+test('after a leader change, an install is reported only in replies to the new leader', () => {
   const a = new Solo('abc', { log: [1] });
   offer(a, metaOf(3, 1), 5, 2);
   a.hear('heartbeat', 'c', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
@@ -273,7 +273,7 @@ test('after a change of leader nobody is told of an install but by the answers t
   expect(a.take('append-reply')).toMatchObject([{ accepted: false, hintIndex: 3, hintTerm: 1 }]);
 });
 
-test('what comes before the log is what every leader has', () => {
+test('compacted entries are assumed to match the log of any leader', () => {
   const a = new Solo('abc', { log: [1, 1, 1], snapshot: metaOf(3, 1) });
   a.raft.compact(3);
   const entries = [entry(2, 1), entry(3, 1), entry(4, 2)];
@@ -293,7 +293,7 @@ test('what comes before the log is what every leader has', () => {
   ]);
 });
 
-test('only what an own snapshot has, what was applied and what is on disk is dropped', () => {
+test('compaction drops only entries that are in a local snapshot, applied and durable', () => {
   const a = new Solo('abc', { log: [1, 1] });
   expect(() => a.raft.compact(1)).toThrow('only what a snapshot has');
   a.disk.publish(metaOf(1, 1));
@@ -312,7 +312,7 @@ test('only what an own snapshot has, what was applied and what is on disk is dro
   expect(() => a.raft.snapshotTaken(metaOf(6, 1))).toThrow('covers what is committed');
 });
 
-test('the membership at an entry is that of the newest config up to it, committed or not', () => {
+test('the membership at an index is that of the newest config entry up to it, committed or not', () => {
   const a = leader(3, 1);
   const changed = a.raft.proposeMembership({ kind: 'add-learner', id: 'd' }, 0, a.nowMs);
   expect(changed).toEqual({ index: 4 });

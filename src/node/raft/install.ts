@@ -1,10 +1,10 @@
 /**
- * Install: a snapshot file in the place of entries that the leader's log does not have any more (dissertation §5.3).
- * The leader offers, this member's owner fetches the file, and the log begins anew after it.
+ * Installs a snapshot on a follower that needs entries that the leader has compacted (dissertation §5.3). The leader
+ * offers a snapshot, the caller of Raft fetches the file, and the log restarts after it.
  *
- * Invariants: what is offered is committed. A file is fetched only once the term in which it was offered is on
- * disk, so that no leader of an earlier term, which need not have what the file covers, is ever followed again
- * (SPEC R13).
+ * Invariants: an offered snapshot covers only committed entries. A snapshot is fetched only after the term of the offer
+ * is durable. This ensures that the member never again follows a leader of an earlier term, which may lack the entries
+ * that the snapshot covers (SPEC R13).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';
@@ -12,7 +12,7 @@ import { accept, answer, heed } from './follower.ts';
 import type { Offer } from './message.ts';
 import type { SnapshotMeta, SnapshotOffer } from './snapshot.ts';
 
-/** An offer of the present term. */
+/** Handles a snapshot offer of the current term. */
 export function onOffer(core: Core, message: Offer): void {
   heed(core, message.from);
   const { from, meta, sentMs } = message;
@@ -21,13 +21,16 @@ export function onOffer(core: Core, message: Offer): void {
     accept(core, from, meta.index, sentMs);
     return;
   }
-  invariant(meta.index > core.log.commitIndex, 'what is committed is the same everywhere');
+  invariant(
+    meta.index > core.log.commitIndex,
+    'an offered snapshot must not conflict with a committed entry',
+  );
   core.fetch = { ...meta, from };
   core.unanswered = { leader: from, term: core.term, sentMs };
   answer(core, from, sentMs);
 }
 
-/** What is to be fetched, told once for each offer. */
+/** Returns the snapshot to fetch, once for each offer, after the term is durable. */
 export function takeFetch(core: Core): SnapshotOffer | null {
   const { fetch } = core;
   if (fetch === null || !core.durability.hardStateDurable) return null;
@@ -36,20 +39,23 @@ export function takeFetch(core: Core): SnapshotOffer | null {
 }
 
 /**
- * The file of an offer is durable here. The log restarts after it, unless it has that entry and goes on from there; in
- * either case the file, not the log, brings the state machine to `meta.index`. False when that is not wanted
- * any more: this member is there already, or leads.
+ * Installs an offered snapshot that is now durable on this member. The log restarts after it, unless the log already
+ * has its last entry. In both cases the snapshot, not the log, brings the state machine to `meta.index`. Returns false
+ * if the snapshot is no longer needed, because this member has committed that far or is the leader.
  */
 export function install(core: Core, meta: SnapshotMeta): boolean {
   const { log, unanswered } = core;
   if (core.role === 'leader' || meta.index <= log.commitIndex) return false;
-  invariant(core.term >= meta.term, 'a file comes from a leader that was followed');
+  invariant(
+    core.term >= meta.term,
+    'an installed snapshot must not have a higher term than this member',
+  );
   if (log.matches(meta.index, meta.term)) log.coverTo(meta.index);
   else core.restart(meta);
   core.applied(meta.index);
   core.snapshot = meta;
   core.fetch = null;
-  // A leader of a later term finds out by itself.
+  // A leader of a later term discovers this member's position by probing.
   const asked = unanswered !== null && unanswered.term === core.term;
   if (asked) accept(core, unanswered.leader, meta.index, unanswered.sentMs);
   core.unanswered = null;

@@ -1,4 +1,4 @@
-/** Membership changes (SPEC R8): the arithmetic, the rules for proposing one, and what each member makes of it. */
+/** Tests membership changes (SPEC R8): computing a change, the rules for proposing one, and its effect on members. */
 import { expect, test } from 'vitest';
 import { ENTRY_CONFIG } from './entry.ts';
 import {
@@ -29,7 +29,7 @@ function change(
   return outcome;
 }
 
-test('a change moves one member, or is none', () => {
+test('a change affects exactly one member or is invalid', () => {
   const now = { voters: ['a', 'b'], learners: ['c'] };
   expect(changeMembership(now, { kind: 'add-learner', id: 'd' })?.learners).toEqual(['c', 'd']);
   expect(changeMembership(now, { kind: 'add-learner', id: 'a' })).toBeNull();
@@ -48,7 +48,7 @@ test('a change moves one member, or is none', () => {
   expect(decodeMembership(encodeMembership(now))).toEqual(now);
 });
 
-test('the newest config in the log counts, until it is cut off', () => {
+test('the newest config in the log applies until it is truncated', () => {
   const history = new MembershipHistory(0, { voters: ['a'], learners: [] });
   history.add(5, { voters: ['a'], learners: ['b'] });
   history.add(9, { voters: ['a', 'b'], learners: [] });
@@ -58,7 +58,7 @@ test('the newest config in the log counts, until it is cut off', () => {
   expect([history.index, history.current.learners]).toEqual([5, ['b']]);
 });
 
-test('§4.1 a config counts when it is appended, and the one before when it is cut off', () => {
+test('§4.1 a config applies when it is appended, and the previous one applies again after truncation', () => {
   const a = new Solo('abc', { log: [1] });
   const payload = encodeMembership({ voters: ['a', 'b', 'c', 'd'], learners: [] });
   const config = { index: 2, term: 2, kind: ENTRY_CONFIG, payload };
@@ -72,7 +72,7 @@ test('§4.1 a config counts when it is appended, and the one before when it is c
   expect([a.raft.configIndex, a.raft.membership.voters.length]).toEqual([0, 3]);
 });
 
-test('§4.1 a change is refused when another is pending or none of the own term is committed', () => {
+test('§4.1 a change is refused while another is pending or no entry of the current term is committed', () => {
   const a = new Solo();
   expect(change(a, 'add-learner', 'd')).toEqual({ refused: 'NotLeader' });
   a.lead();
@@ -85,14 +85,14 @@ test('§4.1 a change is refused when another is pending or none of the own term 
   expect(change(a, 'add-learner', 'e')).toEqual({ index: 3 });
 });
 
-test('a change is refused when it was planned from another config, or during a hand-over', () => {
+test('a change is refused if it was planned from another config, or during a leadership transfer', () => {
   const a = leader();
   expect(change(a, 'add-learner', 'd', 1)).toEqual({ refused: 'StaleConfig' });
   a.raft.transferTo('b', a.nowMs);
   expect(change(a, 'add-learner', 'd')).toEqual({ refused: 'Transferring' });
 });
 
-test('§4.2.1 a learner gets the log and counts for nothing; it is promoted once it has it', () => {
+test('§4.2.1 a learner receives the log, does not count toward commits, and can be promoted once caught up', () => {
   const a = leader('abc', 'd');
   a.take('append');
   const index = a.propose(2000);
@@ -132,12 +132,12 @@ test('a change that leaves no live, caught-up majority is refused', () => {
   expect(change(b, 'remove', 'c')).toEqual({ index: 2 });
 });
 
-test('§4.2.2 a leader does not remove itself: it hands over first', () => {
+test('§4.2.2 a leader cannot remove itself and must transfer leadership first', () => {
   const a = leader();
   expect(change(a, 'remove', 'a')).toEqual({ refused: 'InvalidChange' });
 });
 
-test('who is no voter does not stand', () => {
+test('a non-voter never starts an election', () => {
   const a = new Solo('bcd', { learners: 'a' });
   a.pass(2000);
   expect(a.raft.role).toBe('follower');

@@ -1,43 +1,43 @@
 /**
- * Membership: who votes and who only listens. It changes by one member per entry (dissertation §4.1),
- * so that any majority before a change and any after it share a member. A config entry counts from
- * the moment it is in the log, committed or not, and stops counting when it is truncated.
+ * Defines the membership of a Raft group: its voters and learners. It changes by one member per entry (dissertation
+ * §4.1), so that any majority before a change overlaps any majority after it. A config entry applies as soon as it is
+ * in the log, committed or not, and stops applying if it is truncated.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
 
-/** Disjoint lists of memberIds, each in the order in which they joined it. */
+/** Disjoint lists of memberIds, each in the order in which the members were added to it. */
 export interface Membership {
   readonly voters: readonly string[];
   readonly learners: readonly string[];
 }
 
-/** More voters than this have no use, and let quorum.ts count in fixed space. */
+/** The maximum number of voters. More would bring no benefit, and the limit lets quorum.ts use a fixed array. */
 export const VOTERS_MAX = 15;
 
-/** One step of {@link Membership}: a newcomer listens, a listener votes, anyone leaves. */
+/** One change of {@link Membership}: add a learner, promote a learner to voter, or remove a member. */
 export interface MembershipChange {
   readonly kind: 'add-learner' | 'promote' | 'remove';
   readonly id: string;
 }
 
-/** Why a change was refused; nothing happened. */
+/** The reason why a change was refused. Nothing was appended. */
 export type MembershipRefusal =
-  /** This member does not lead. */
+  /** This member is not the leader. */
   | 'NotLeader'
-  /** A hand-over is going on. */
+  /** A leadership transfer is in progress. */
   | 'Transferring'
-  /** The change was planned from another config index than the present one. */
+  /** The change was planned from a config index other than the current one. */
   | 'StaleConfig'
-  /** The present config is not committed yet. */
+  /** The current config is not committed yet. */
   | 'ChangePending'
   /** The leader has committed no entry of its own term yet. */
   | 'OwnTermUncommitted'
-  /** Who is added is there, who is promoted or removed is not, or the leader is to be removed. */
+  /** The member to add already exists, the one to promote or remove does not, or the one to remove is the leader. */
   | 'InvalidChange'
-  /** Who is to be promoted has not got the log yet. */
+  /** The learner to promote has not caught up with the log. */
   | 'NotCaughtUp'
-  /** The new voters would have no majority that is in touch and has the log. */
+  /** The new voters would not have a reachable, caught-up majority. */
   | 'NoLiveMajority';
 
 /** The outcome of a proposed change: the index of its entry, or why there is none. */
@@ -86,19 +86,22 @@ export function decodeMembership(payload: Uint8Array): Membership {
   const reader = new ByteReader(payload);
   const voters = readList(reader);
   const learners = readList(reader);
-  invariant(reader.left === 0 && voters.length > 0, 'a config entry holds a membership');
+  invariant(
+    reader.left === 0 && voters.length > 0,
+    'a config entry must contain a valid membership',
+  );
   return { voters, learners };
 }
 
 /**
- * The memberships that the log says, oldest first: the newest one counts, those before it are needed
- * until they cannot come back by truncation and nobody asks what held at an entry that was not applied yet.
+ * The memberships recorded in the log, oldest first. The newest one applies. Older ones are kept while a truncation
+ * could restore them, or while the membership at an unapplied index may be requested.
  */
 export class MembershipHistory {
   /** Ascending by index; never empty. */
   readonly #steps: { readonly index: number; readonly membership: Membership }[];
 
-  /** `base` is what holds at the log's beginning, said by the entry `index`; 0 for the first membership of all. */
+  /** `base` is the membership at the start of the log, set by entry `index` (0 for the initial membership). */
   constructor(index: number, base: Membership) {
     this.#steps = [{ index, membership: base }];
   }
@@ -107,40 +110,40 @@ export class MembershipHistory {
     return this.#steps[this.#steps.length - 1].membership;
   }
 
-  /** The index of the entry that says the current membership; 0 for the initial one. */
+  /** The index of the entry that set the current membership, or 0 for the initial one. */
   get index(): number {
     return this.#steps[this.#steps.length - 1].index;
   }
 
-  /** A config entry came into the log. */
+  /** Records a config entry that was appended to the log. */
   add(index: number, membership: Membership): void {
-    invariant(index > this.index, 'config entries come in order');
+    invariant(index > this.index, 'config entries must be added in index order');
     this.#steps.push({ index, membership });
   }
 
-  /** The log was cut: entries `from` and above are gone. */
+  /** Removes the memberships of the truncated entries from index `from` on. */
   truncate(from: number): void {
     while (this.index >= from) {
-      invariant(this.#steps.length > 1, 'the membership of the log’s beginning stays');
+      invariant(this.#steps.length > 1, 'the base membership must not be truncated');
       this.#steps.pop();
     }
   }
 
-  /** Everything up to `index` is applied: what came before the last such step is not needed. */
+  /** Discards the memberships that were superseded at or before the applied `index`. */
   applied(index: number): void {
     while (this.#steps.length > 1 && this.#steps[1].index <= index) this.#steps.shift();
   }
 
-  /** What held when `index` had been appended and nothing after it; of no index before what is applied. */
+  /** Returns the membership that applied at `index`, which must not be below the applied index. */
   at(index: number): { readonly configIndex: number; readonly membership: Membership } {
     let at = this.#steps.length - 1;
     while (at > 0 && this.#steps[at].index > index) at--;
     const { index: configIndex, membership } = this.#steps[at];
-    invariant(configIndex <= index, 'the membership at that index is known');
+    invariant(configIndex <= index, 'the membership at the requested index must still be known');
     return { configIndex, membership };
   }
 
-  /** A snapshot takes the place of the log. */
+  /** Replaces the history with the membership of a snapshot. */
   restart(index: number, base: Membership): void {
     this.#steps.length = 0;
     this.#steps.push({ index, membership: base });

@@ -1,15 +1,15 @@
 /**
- * Message: everything that members say to each other about the log and its leadership. A message may
- * be lost, delayed, doubled or overtaken; every handler tolerates that.
+ * Defines the Raft messages that members exchange for elections and log replication. A message may be lost, delayed,
+ * duplicated or reordered; every handler tolerates that.
  *
- * `term` is the sender's term, except in a pre-vote and in a reply that grants one: there it is the
- * term that the candidate would stand in. Times in messages (`sentMs`) are the leader's own monotonic
- * milliseconds, echoed back unread: no clock is ever compared with another member's.
+ * `term` is the sender's term, except in a pre-vote and in a reply that grants one, where it is the term in which the
+ * candidate would campaign. `sentMs` is the leader's monotonic time in milliseconds, which followers echo without
+ * interpreting it. Clocks of different members are never compared.
  */
 import type { Entry } from './entry.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 
-/** `sentMs` of an answer that acknowledges nothing, and so promises nothing: that to a leader of an earlier term. */
+/** The `sentMs` of a reply to a leader of an earlier term. Such a reply acknowledges and promises nothing. */
 export const NOTHING_SENT_MS = -Number.MAX_VALUE;
 
 interface Envelope {
@@ -20,80 +20,80 @@ interface Envelope {
   readonly term: number;
 }
 
-/** "Would you vote for me?" Changes nothing at the receiver (dissertation §9.6). */
+/** Asks whether the receiver would vote for the sender. It changes no state on the receiver (dissertation §9.6). */
 export interface PreVote extends Envelope {
   readonly type: 'pre-vote';
   readonly lastIndex: number;
   readonly lastTerm: number;
 }
 
-/** The answer to a {@link PreVote}. */
+/** The reply to a {@link PreVote}. */
 export interface PreVoteReply extends Envelope {
   readonly type: 'pre-vote-reply';
   readonly granted: boolean;
 }
 
-/** A request for a vote in `term` (§3.4). Leaves only when the sender's vote for itself is on disk. */
+/** RequestVote for `term` (§3.4). It is sent only after the sender's vote for itself is durable. */
 export interface Vote extends Envelope {
   readonly type: 'vote';
   readonly lastIndex: number;
   readonly lastTerm: number;
   /**
-   * The leader of `term - 1` has given up its lease for this, so promises to earlier leaders do not
-   * stand in the way (§3.10).
+   * True for a leadership transfer. The leader of `term - 1` has given up its lease, so the request bypasses promises
+   * made to earlier leaders (§3.10).
    */
   readonly handOver: boolean;
 }
 
-/** The answer to a {@link Vote}. A grant leaves only when the vote is on disk. */
+/** The reply to a {@link Vote}. A grant is sent only after the vote is durable. */
 export interface VoteReply extends Envelope {
   readonly type: 'vote-reply';
   readonly granted: boolean;
 }
 
-/** Entries after (prevIndex, prevTerm), possibly none (§3.5). */
+/** AppendEntries: zero or more entries that follow (prevIndex, prevTerm) (§3.5). */
 export interface Append extends Envelope {
   readonly type: 'append';
   readonly prevIndex: number;
   readonly prevTerm: number;
-  /** The leader's commit index; the receiver's is at most what this message shows it to hold. */
+  /** The leader's commit index. The receiver commits only as far as this message proves that the logs match. */
   readonly commit: number;
-  /** When the leader made this message, by its own clock. */
+  /** The time at which the leader created this message, on its own clock. */
   readonly sentMs: number;
   readonly entries: readonly Entry[];
 }
 
 /**
- * The answer to an {@link Append}. An accepting one leaves only when the entries are on disk. A refusing one also
- * answers a {@link Heartbeat} that names what is not there (SPEC R10).
+ * The reply to an {@link Append}. An acceptance is sent only after the entries are durable. A rejection is also sent
+ * for a {@link Heartbeat} that names an entry that the follower lacks (SPEC R10).
  */
 export interface AppendReply extends Envelope {
   readonly type: 'append-reply';
-  /** `sentMs` of what is answered: the receiver promised no vote for an election timeout from getting it. */
+  /** The `sentMs` of the request. The follower promises not to vote for an election timeout after receiving it. */
   readonly sentMs: number;
   readonly accepted: boolean;
-  /** Accepted: the receiver holds the leader's log up to here. Refused: `prevIndex` or `commit` of what is answered. */
+  /** If accepted, the follower has the leader's log up to this index. If not, the request's `prevIndex` or `commit`. */
   readonly index: number;
-  /** Refused: the logs can only agree at or below this index, where the receiver has `hintTerm`. */
+  /** If rejected, the logs can match only at or below this index, where the follower has `hintTerm`. */
   readonly hintIndex: number;
   readonly hintTerm: number;
-  /** Bytes that the receiver's disk still has room for; an integer. */
+  /** The free bytes on the follower's disk, as an integer. */
   readonly freeBytes: number;
 }
 
-/** "I lead `term`", sent at a fixed pace. */
+/** A periodic message that asserts the sender's leadership of `term`. */
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
-  /** A commit index that the receiver is known to hold, and that entry's term; 0 and 0 for none. */
+  /** A committed index that the receiver is known to have, or 0 if there is none. */
   readonly commit: number;
-  /** The receiver looks at its entry first: its disk may have been set back since it said that it holds it. */
+  /** The term of that entry, or 0. The receiver checks it, because its disk may have been rolled back. */
   readonly commitTerm: number;
   readonly sentMs: number;
 }
 
 /**
- * "Committed up to here": to a follower whose clients read (`Raft.tellReaders`), when no entries go there that say it.
- * Not answered; when it is lost the next append or heartbeat says the same.
+ * Sends the commit index to a follower that serves reads (`Raft.tellReaders`) when no append carries it. There is no
+ * reply. If it is lost, the next append or heartbeat carries the same information.
  */
 export interface Commit extends Envelope {
   readonly type: 'commit';
@@ -102,7 +102,7 @@ export interface Commit extends Envelope {
   readonly commitTerm: number;
 }
 
-/** The answer to a {@link Heartbeat}, with the same promise as an {@link AppendReply}. */
+/** The reply to a {@link Heartbeat}, with the same promise not to vote as an {@link AppendReply}. */
 export interface HeartbeatReply extends Envelope {
   readonly type: 'heartbeat-reply';
   readonly sentMs: number;
@@ -111,8 +111,9 @@ export interface HeartbeatReply extends Envelope {
 }
 
 /**
- * "What you lack is not in my log any more; it is in this file" (§5). The file itself is fetched, not sent. Who has
- * what it covers answers like an append up to `meta.index`, at once or later; who has not, like a heartbeat.
+ * Offers a snapshot to a follower that needs compacted entries (§5). The follower fetches the file separately. Once it
+ * has the entries that the snapshot covers, immediately or later, it replies as to an append up to `meta.index`. Until
+ * then it replies as to a heartbeat.
  */
 export interface Offer extends Envelope {
   readonly type: 'offer';
@@ -120,7 +121,7 @@ export interface Offer extends Envelope {
   readonly sentMs: number;
 }
 
-/** The leader hands over: the receiver stands at once (§3.10). */
+/** Transfers leadership: the receiver starts an election immediately (§3.10). */
 export interface TimeoutNow extends Envelope {
   readonly type: 'timeout-now';
 }

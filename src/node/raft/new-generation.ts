@@ -1,6 +1,7 @@
 /**
- * New generation: a member that is left of a group that lost its majority for good goes on alone (SPEC R14). Whether
- * that is right no member can know: a person orders it.
+ * Implements forced recovery from quorum loss: one surviving member of a group that has permanently lost its majority
+ * continues alone in a new generation (SPEC R14). No member can tell whether that is safe, so only an administrator can
+ * request it.
  */
 import { firstTermOf, generationOf } from '#base/generation.ts';
 import { invariant } from '#base/invariant.ts';
@@ -9,9 +10,9 @@ import { ENTRY_CONFIG } from './entry.ts';
 import { encodeMembership } from './membership.ts';
 
 /**
- * Appends an entry of the application and, behind it, the membership of this member alone; both of the first term of
- * `generation`, in which nobody else writes. It stands, and is elected by itself, as any member does. Returns the index
- * of the first.
+ * Appends an application entry, followed by a config entry with this member as the only voter. Both have the first term
+ * of `generation`, in which no other member writes. The member then elects itself through a normal election. Returns
+ * the index of the application entry.
  */
 export function beginGeneration(
   core: Core,
@@ -19,8 +20,8 @@ export function beginGeneration(
   kind: number,
   payload: Uint8Array,
 ): number {
-  invariant(core.role !== 'leader', 'who leads has a majority');
-  invariant(generation > generationOf(core.term), 'generations rise');
+  invariant(core.role !== 'leader', 'a leader must not begin a new generation');
+  invariant(generation > generationOf(core.term), 'the generation must increase');
   const term = firstTermOf(generation);
   core.follow(term, '');
   const index = core.log.lastIndex + 1;

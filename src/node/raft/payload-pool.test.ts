@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { PayloadPool } from './payload-pool.ts';
 
-test('payloads stay as they were until they are freed, whatever comes and goes (random)', () => {
+test('payloads are unchanged until they are freed, for random sequences of put and free', () => {
   const seed = Date.now() % 1_000_000;
   const random = new Prng(seed);
   for (let round = 0; round < 50; round++) {
@@ -22,7 +22,7 @@ test('payloads stay as they were until they are freed, whatever comes and goes (
   }
 });
 
-test('one buffer serves as long as what lives at a time fits it', () => {
+test('a single buffer is reused while the live payloads fit in it', () => {
   const pool = new PayloadPool(100);
   const [first, second] = [pool.put(new Uint8Array(30)), pool.put(new Uint8Array(30))];
   const { buffer } = first;
@@ -36,7 +36,7 @@ test('one buffer serves as long as what lives at a time fits it', () => {
   }
 });
 
-test('while little lives only the front is used, and all of it when much does', () => {
+test('few live payloads use only the front of the buffer, and many use all of it', () => {
   const capacity = 64_000;
   const pool = new PayloadPool(capacity);
   const payload = new Uint8Array(100);
@@ -52,21 +52,21 @@ test('while little lives only the front is used, and all of it when much does', 
   expect(live.filter((one) => one.buffer !== buffer)).toEqual([]);
 });
 
-test('the memory of a large payload that found no room is given back when it is freed', () => {
+test('the memory of a payload that did not fit in the pool is released when it is freed', () => {
   const pool = new PayloadPool(10);
   const large = pool.put(new Uint8Array(1 << 20));
   pool.free(large);
   expect(large.length).toBe(0);
 });
 
-test('a payload of an earlier pool is freed without harm to the others there', () => {
+test('freeing a payload of an earlier pool does not affect the other payloads of that pool', () => {
   const earlier = new PayloadPool(10);
   const [first, second] = [earlier.put(Uint8Array.of(1, 2)), earlier.put(Uint8Array.of(3, 4))];
   new PayloadPool(10).free(first);
   expect(second).toEqual(Uint8Array.of(3, 4));
 });
 
-test('what finds no room gets a buffer of its own', () => {
+test('a payload that does not fit gets its own buffer', () => {
   const pool = new PayloadPool(10);
   const kept = pool.put(new Uint8Array(6).fill(1));
   const large = pool.put(new Uint8Array(6).fill(2));

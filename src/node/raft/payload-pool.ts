@@ -1,19 +1,19 @@
 /**
- * PayloadPool: memory for the payloads of the entries that are kept in memory. They come and go in the order of the
- * log, so one buffer serves them all. A buffer of its own for each would be garbage soon, outside of the collector's
- * heap, where it makes the collector run far more often than the heap needs.
+ * Allocates memory for the payloads of cached log entries. Payloads are allocated and freed in log order, so they can
+ * share one buffer. A separate buffer for each would create short-lived off-heap garbage, which makes the garbage
+ * collector run far more often than the heap requires.
  *
- * Payloads follow each other in spans, and each span begins in the lowest gap. So while little lives only the front of
- * the buffer is ever touched: the rest takes no memory, and the front stays in the processor's cache.
+ * Payloads are stored consecutively in spans, and each span starts in the lowest gap. While few payloads are live, only
+ * the front of the buffer is touched: the rest uses no physical memory, and the front stays in the CPU cache.
  *
- * Invariants: live payloads do not overlap and are freed in the order in which they were put; a payload that
- * finds no room gets a buffer of its own, so `put` never fails.
+ * Invariants: live payloads do not overlap and are freed in the order in which they were added. A payload that does not
+ * fit gets its own buffer, so `put` never fails.
  */
 import { invariant } from '#base/invariant.ts';
 
-/** A span takes no more payloads when it has had this part of the buffer. */
+/** A span accepts no more payloads once it has used this fraction of the buffer. */
 const SPAN_PART = 1 / 64;
-/** A smaller gap than this part is left alone: spans stay few, however small payloads are. */
+/** Gaps below this fraction of the buffer are skipped, which keeps the number of spans low even for tiny payloads. */
 const GAP_PART = 1 / 512;
 
 /** Live payloads without a gap between them: bytes[start, end). */
@@ -26,16 +26,16 @@ export class PayloadPool {
   readonly #bytes: Uint8Array;
   /** The oldest first; none is empty. */
   readonly #spans: Span[] = [];
-  /** Of the newest span: where its gap ends, and from where on it has had enough. */
+  /** For the newest span: the end of its gap, and the offset at which it is full. */
   #gapEnd = 0;
   #fullAt = 0;
 
-  /** @param capacity bytes; 0: every payload gets a buffer of its own. */
+  /** @param capacity the buffer size in bytes. With 0, every payload gets its own buffer. */
   constructor(capacity: number) {
     this.#bytes = new Uint8Array(capacity);
   }
 
-  /** A copy of `payload` that stays as it is until it is freed. */
+  /** Returns a copy of `payload` that stays valid until it is freed. */
   put(payload: Uint8Array): Uint8Array {
     const span = this.#spanFor(payload.length);
     if (span === null) return new Uint8Array(payload);
@@ -46,24 +46,24 @@ export class PayloadPool {
   }
 
   /**
-   * The oldest of all payloads that `put` gave and that were not freed yet is needed, or looked at, no more. One of
-   * a pool that this has taken the place of may be given as well: nothing happens.
+   * Frees the oldest live payload returned by `put`. It must not be accessed afterward. A payload from an earlier pool
+   * that this one replaced is also accepted, and does not affect this pool.
    */
   free(oldest: Uint8Array): void {
     const { buffer } = oldest;
     if (buffer !== this.#bytes.buffer) {
-      // its own buffer is given back at once: an idle process may not collect garbage for hours
+      // Release a dedicated buffer immediately, because an idle process may not collect garbage for hours.
       const isWhole = oldest.length > 0 && oldest.length === buffer.byteLength;
       if (isWhole && buffer instanceof ArrayBuffer) buffer.transfer(0);
       return;
     }
     const span = this.#spans.at(0);
-    invariant(span?.start === oldest.byteOffset, 'what is freed is the oldest that was put');
+    invariant(span?.start === oldest.byteOffset, 'payloads must be freed oldest first');
     span.start += oldest.length;
     if (span.start === span.end) this.#spans.shift();
   }
 
-  /** The span at whose end `length` bytes can go; null when there is no room. */
+  /** Returns a span that can be extended by `length` bytes, or null if there is no space. */
   #spanFor(length: number): Span | null {
     if (length === 0) return null;
     const newest = this.#spans.at(-1);

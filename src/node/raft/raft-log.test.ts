@@ -1,4 +1,4 @@
-/** The log in memory and where it meets the disk. */
+/** Tests the in-memory Raft log and its fallback to reading from disk. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import type { Entry } from './entry.ts';
@@ -14,8 +14,8 @@ function emptyLog(maxCachedBytes = 1 << 16): { log: RaftLog; disk: SimulatedDisk
 }
 
 /**
- * A log and the plain list of entries that it should be like; the disk holds all at once. The list keeps what the log
- * drops, and where the log restarted, entries that nobody ever saw.
+ * A log and a reference array of entries, which also serves as the disk. The array keeps the entries that the log
+ * compacts, and has filler entries where the log restarted.
  */
 class Twin {
   readonly random: Prng;
@@ -71,14 +71,14 @@ class Twin {
     this.handedOut.length = 0;
   }
 
-  /** What the log says and what the list says, of a random index. */
+  /** Returns the results of the log and of the reference array for a random index. */
   compare(): { said: unknown[]; expected: unknown[] } {
     const { random, log, model, handedOut } = this;
     const first = log.firstIndex - 1;
     const index = first + random.below(model.length - first + 1);
     const below = random.below(this.#term + 2);
     const term = model[index - 1]?.term ?? 0;
-    // of what is before the log it knows only that it goes up to the term of entry firstIndex - 1
+    // For compacted entries, the log knows only that their terms are at most the term of entry firstIndex - 1.
     const within = model.slice(0, index).filter((it) => it.term <= below).length;
     const agree = within < first ? first - 1 : within;
     const slice = index === first ? [] : log.slice(index, model.length + 1, 100);
@@ -107,7 +107,7 @@ class Twin {
   }
 }
 
-test('the log says of any index what a plain list of entries says (random)', () => {
+test('the log matches a reference array at any index after random operations', () => {
   for (let seed = 1; seed <= 50; seed++) {
     const twin = new Twin(seed);
     for (let step = 0; step < 200; step++) {
@@ -118,7 +118,7 @@ test('the log says of any index what a plain list of entries says (random)', () 
   }
 });
 
-test('memory keeps what is not on disk or not applied, and else up to three quarters of its limit', () => {
+test('the cache keeps entries that are not durable or not applied, and others up to three quarters of its limit', () => {
   const { log, disk } = emptyLog(100);
   for (let index = 1; index <= 10; index++) {
     log.append(entry(index, 1));
@@ -136,7 +136,7 @@ test('memory keeps what is not on disk or not applied, and else up to three quar
   expect(log.cachedBytes).toBe(66);
 });
 
-test('of entries that no follower lacks memory keeps a sixty-fourth of its limit', () => {
+test('entries that all followers have are cached up to 1/64 of the limit', () => {
   const { log, disk } = emptyLog(64 * 66);
   for (let index = 1; index <= 10; index++) {
     log.append(entry(index, 1));
@@ -151,7 +151,7 @@ test('of entries that no follower lacks memory keeps a sixty-fourth of its limit
   expect(log.slice(1, 11, 1e9)[0]).toEqual(entry(1, 1));
 });
 
-test('what is cut off keeps its bytes: it may be on its way to the disk', () => {
+test('truncated entries keep their payloads, because a disk write may still use them', () => {
   const { log } = emptyLog(400);
   const append = (index: number, byte: number): Entry =>
     log.append({ index, term: 1, kind: 2, payload: new Uint8Array(30).fill(byte) });
@@ -167,7 +167,7 @@ test('what is cut off keeps its bytes: it may be on its way to the disk', () => 
   expect(dropped.payload).toEqual(new Uint8Array(30).fill(2));
 });
 
-test('a log that was dropped as a whole knows the term before it, and what that rules out', () => {
+test('a fully compacted log keeps the last term and uses it in comparisons', () => {
   const { log } = emptyLog();
   for (const [at, term] of [2, 2, 5, 5].entries()) log.append(entry(at + 1, term));
   log.commitTo(4);
@@ -190,7 +190,7 @@ test('a log that was dropped as a whole knows the term before it, and what that 
   expect(() => log.termAt(3)).toThrow('the log has that index');
 });
 
-test('a committed entry cannot be cut off', () => {
+test('a committed entry cannot be truncated', () => {
   const { log } = emptyLog();
   log.append(entry(1, 1));
   log.commitTo(1);
@@ -199,7 +199,7 @@ test('a committed entry cannot be cut off', () => {
   expect(() => log.compact(1)).toThrow('only what was handed out');
 });
 
-test('a tally says what a majority has reached', () => {
+test('a tally returns the value that a majority has reached', () => {
   const tally = new Tally();
   const reached = (...values: number[]): number => {
     tally.clear();

@@ -1,24 +1,24 @@
 /**
- * RaftLog: the member's log as the core sees it: terms of all entries, the newest entries themselves,
- * and how far they are committed and handed out. Whether they are on disk is durability.ts's business.
+ * The Raft core's in-memory view of the log: the terms of all entries, a cache of the newest entries, the commit index,
+ * and the last index delivered to the state machine. durability.ts tracks which entries are on disk.
  *
- * It begins after the snapshot, or some entry before the snapshot's: of what it lacks it knows the last term.
+ * The log starts at or before the entry after the snapshot. For the compacted part, only the last term is known.
  *
- * Invariants: firstIndex - 1 <= handedOut <= commitIndex <= lastIndex; an index at or below commitIndex is never cut;
- * the cache is the suffix [cacheFrom, lastIndex]; what it lacks is on disk for good. Payloads in the cache are
- * the log's own copies, and their memory is used again: nobody looks at one that has been trimmed.
+ * Invariants: firstIndex - 1 <= handedOut <= commitIndex <= lastIndex; an index at or below commitIndex is never
+ * truncated; the cache is the suffix [cacheFrom, lastIndex]; entries before it are durable on disk. Cached payloads are
+ * the log's own copies and their memory is reused, so a payload must not be accessed after it is trimmed.
  */
 import { invariant } from '#base/invariant.ts';
 import { type Entry, entryBytes } from './entry.ts';
 import type { LogReader, Recovered } from './options.ts';
 import { PayloadPool } from './payload-pool.ts';
 
-/** How much of the limit is filled with entries that only a follower lacks. */
+/** The fraction of the cache limit that may hold entries needed only by a lagging follower. */
 const KEPT_PART = 0.75;
-/** The same with those that nobody is known to lack: after an election some follower may be a little behind. */
+/** The fraction for entries that no follower is known to lack. After an election a follower may be slightly behind. */
 const SPARE_PART = 1 / 64;
 
-/** Stands for a trimmed entry until the array is cut, so that nothing of it is kept. */
+/** A placeholder for trimmed entries until the array is spliced, so that they can be garbage collected. */
 const FORGOTTEN: Entry = { index: 0, term: 0, kind: 0, payload: new Uint8Array(0) };
 
 export class RaftLog {
@@ -38,7 +38,7 @@ export class RaftLog {
   #cacheFrom: number;
   #cachedBytes = 0;
   #payloads: PayloadPool;
-  /** The last slice of the cache: followers in step with each other share it. */
+  /** The most recent slice of the cache. Followers at the same index share it. */
   #slice: readonly Entry[] = [];
   #sliceTo = 0;
   #sliceMaxBytes = 0;
@@ -58,7 +58,7 @@ export class RaftLog {
     this.#cacheFrom = lastIndex + 1;
   }
 
-  /** The oldest entry that is kept, or the next one when none is. */
+  /** The index of the oldest retained entry, or lastIndex + 1 if the log is empty. */
   get firstIndex(): number {
     return this.#firstIndex;
   }
@@ -83,7 +83,10 @@ export class RaftLog {
 
   /** The term of the entry at `index`, in [firstIndex - 1, lastIndex]; 0 at index 0. */
   termAt(index: number): number {
-    invariant(index >= this.#firstIndex - 1 && index <= this.#lastIndex, 'the log has that index');
+    invariant(
+      index >= this.#firstIndex - 1 && index <= this.#lastIndex,
+      'the index must be within the log',
+    );
     for (let i = this.#runs.length - 1; i >= 0; i--) {
       if (this.#runs[i].from <= index) return this.#runs[i].term;
     }
@@ -91,8 +94,8 @@ export class RaftLog {
   }
 
   /**
-   * The highest index, at most `index`, whose term is at most `term`. Of terms before firstIndex - 1 nothing is known:
-   * the answer is the highest index that they do not rule out.
+   * Returns the highest index, at most `index`, whose term is at most `term`. Terms before firstIndex - 1 are unknown,
+   * so in that range it returns the highest index that cannot be ruled out.
    */
   lastAtOrBelowTerm(index: number, term: number): number {
     let at = Math.min(index, this.#lastIndex);
@@ -105,24 +108,24 @@ export class RaftLog {
   }
 
   /**
-   * True when this log has the leader's entry (index, term), and so the leader's log up to there (§3.5). What
-   * comes before the log is committed, so every leader of the present term has the same.
+   * Returns true if this log has the leader's entry (index, term), and therefore the leader's log up to it (§3.5).
+   * Compacted entries are committed, so they match the log of any leader of the current term.
    */
   matches(index: number, term: number): boolean {
     if (index < this.#firstIndex - 1) return true;
     return index <= this.#lastIndex && this.termAt(index) === term;
   }
 
-  /** True when a log that ends in (lastIndex, lastTerm) is not behind this one (§3.6.1). */
+  /** Returns true if a log that ends at (lastIndex, lastTerm) is at least as up to date as this one (§3.6.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#lastIndex);
   }
 
-  /** Returns the entry as it is kept: `entry.payload` itself may be changed afterwards. */
+  /** Appends an entry and returns the stored copy. The caller may reuse the payload that it passed. */
   append({ index, term, kind, payload }: Entry): Entry {
     const entry = { index, term, kind, payload: this.#payloads.put(payload) };
-    invariant(entry.index === this.#lastIndex + 1, 'entries follow each other');
-    invariant(entry.term >= this.lastTerm, 'terms do not fall along the log');
+    invariant(entry.index === this.#lastIndex + 1, 'entries must be consecutive');
+    invariant(entry.term >= this.lastTerm, 'entry terms must not decrease');
     if (entry.term > this.lastTerm) this.#runs.push({ from: entry.index, term: entry.term });
     this.#lastIndex = entry.index;
     this.#cache.push(entry);
@@ -130,9 +133,9 @@ export class RaftLog {
     return entry;
   }
 
-  /** Drops the entries `from` and above: a leader's log has others there. */
+  /** Removes the entries from index `from` on, because they conflict with the leader's log. */
   truncate(from: number): void {
-    invariant(from > this.#commitIndex, 'a committed entry is never dropped');
+    invariant(from > this.#commitIndex, 'a committed entry must never be dropped');
     while (this.#runs.length > 0 && this.#runs[this.#runs.length - 1].from >= from) {
       this.#runs.pop();
     }
@@ -149,12 +152,12 @@ export class RaftLog {
   }
 
   /**
-   * Forgets where the log came from: entries up to `index`, all handed out, are kept no more. The cache is left to
-   * `trim`: what is in it may be on its way to the disk.
+   * Compacts the log up to `index`, which must already be delivered to the state machine. The cache is left to `trim`,
+   * because a disk write may still use its entries.
    */
   compact(index: number): void {
     if (index < this.#firstIndex) return;
-    invariant(index <= this.#handedOut, 'only what was handed out is dropped');
+    invariant(index <= this.#handedOut, 'only delivered entries can be compacted');
     this.#termBefore = this.termAt(index);
     this.#firstIndex = index + 1;
     let past = 0;
@@ -162,9 +165,9 @@ export class RaftLog {
     this.#runs.splice(0, past);
   }
 
-  /** A snapshot that ends in (index, term) takes the place of everything: the log begins after it (§5.3). */
+  /** Replaces the entire log with a snapshot that ends at (index, term). The log then starts after it (§5.3). */
   restart(index: number, term: number): void {
-    invariant(index > this.#commitIndex, 'a committed entry is never dropped');
+    invariant(index > this.#commitIndex, 'a committed entry must never be dropped');
     this.#runs.length = 0;
     this.#termBefore = term;
     this.#firstIndex = index + 1;
@@ -173,21 +176,24 @@ export class RaftLog {
     this.coverTo(index);
   }
 
-  /** What is committed up to `index` comes from a snapshot: entries after it are handed out next. */
+  /** Marks the entries up to `index` as committed and delivered by a snapshot. Delivery resumes after `index`. */
   coverTo(index: number): void {
-    invariant(index >= this.#commitIndex && index <= this.#lastIndex, 'a snapshot covers news');
+    invariant(
+      index >= this.#commitIndex && index <= this.#lastIndex,
+      'the snapshot index must be between the commit index and the last index',
+    );
     this.#commitIndex = index;
     this.#handedOut = index;
   }
 
-  /** Everything up to `index` is committed; an older index is no news. */
+  /** Advances the commit index to `index`. A lower index is ignored. */
   commitTo(index: number): void {
     if (index <= this.#commitIndex) return;
-    invariant(index <= this.#lastIndex, 'what is committed is in the log');
+    invariant(index <= this.#lastIndex, 'the commit index must not exceed the last index');
     this.#commitIndex = index;
   }
 
-  /** The committed entries that were not handed out yet, up to about `maxBytes`; maybe more remain. */
+  /** Returns the next committed entries that were not yet delivered, up to about `maxBytes`. More may remain. */
   takeCommitted(maxBytes: number): readonly Entry[] {
     if (this.#handedOut === this.#commitIndex) return [];
     const entries = this.slice(this.#handedOut + 1, this.#commitIndex + 1, maxBytes);
@@ -196,17 +202,20 @@ export class RaftLog {
   }
 
   /**
-   * Entries from `from` on, below `toExclusive`, as many as fit `maxBytes` but at least one. Fewer come
-   * back where memory and disk meet. The array is shared: do not change it.
+   * Returns entries [from, toExclusive): as many as fit in `maxBytes`, but at least one. The result stops at the
+   * boundary between disk and cache. The array is shared and must not be modified.
    */
   slice(from: number, toExclusive: number, maxBytes: number): readonly Entry[] {
     invariant(
       from >= this.#firstIndex && from < toExclusive && toExclusive <= this.#lastIndex + 1,
-      'a slice is in the log',
+      'a slice must be within the log',
     );
     if (from < this.#cacheFrom) {
       const read = this.#reader.read(from, Math.min(toExclusive, this.#cacheFrom), maxBytes);
-      invariant(read.length > 0 && read[0].index === from, 'the disk has what memory has not');
+      invariant(
+        read.length > 0 && read[0].index === from,
+        'entries that are not cached must be on disk',
+      );
       return read;
     }
     const same = this.#slice;
@@ -233,8 +242,8 @@ export class RaftLog {
   }
 
   /**
-   * Forgets the oldest entries in memory, down to a part of the limit so that new ones find room, among those
-   * on disk and applied. Of those up to `spreadIndex`, which no follower is known to lack, it keeps few.
+   * Evicts the oldest durable and applied entries until the cache is at a fraction of its limit, which leaves space for
+   * new entries. It keeps only a few of the entries up to `spreadIndex`, which no follower is known to lack.
    */
   trim(durableIndex: number, appliedIndex: number, spreadIndex: number): void {
     const last = Math.min(durableIndex, appliedIndex, this.#handedOut);
@@ -255,10 +264,10 @@ export class RaftLog {
     }
   }
 
-  /** Empties the cache, which begins anew with `from`. */
+  /** Empties the cache, which then starts at index `from`. */
   #forgetCache(from: number): void {
     this.#slice = [];
-    // What is dropped may still be on its way to the disk: its memory is left alone.
+    // A disk write may still use the dropped payloads, so their memory is not reused.
     this.#payloads = new PayloadPool(this.#maxCachedBytes);
     this.#cache.length = 0;
     this.#cacheHead = 0;

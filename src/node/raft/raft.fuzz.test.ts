@@ -1,6 +1,6 @@
 /**
- * Whole groups under faults, each from one seed: every rule of SPEC.md is checked after every step, and
- * once the faults end the group must work again. RAFT_SEEDS sets how many seeds, RAFT_SEED runs one.
+ * Fuzzes simulated Raft groups under faults, each from one seed. The rules of SPEC.md are checked after every step, and
+ * the group must recover once the faults end. RAFT_SEEDS sets the number of seeds; RAFT_SEED runs one seed.
  */
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
@@ -16,7 +16,7 @@ interface Run {
   readonly deeds: Deeds;
 }
 
-/** @param gasping nothing goes wrong but stalls, again and again, with pulses all the while. */
+/** @param gasping injects only repeated leader stalls, with heartbeat threads enabled. */
 function runSeed(seed: number, gasping: boolean): Run {
   const cluster = gasping ? new Cluster(seed, { pulses: true }) : new Cluster(seed);
   const nemesis = new Nemesis(cluster);
@@ -31,7 +31,7 @@ function runSeed(seed: number, gasping: boolean): Run {
   return { cluster, deeds: nemesis.deeds };
 }
 
-/** Runs the seeds that the environment says; returns how many. */
+/** Runs the seeds selected by the environment and returns their number. */
 function runSeeds(gasping: boolean, ran: (run: Run) => void): number {
   const only = process.env['RAFT_SEED'];
   const first = only === undefined ? 1 : Number(only);
@@ -46,7 +46,7 @@ function runSeeds(gasping: boolean, ran: (run: Run) => void): number {
   return count;
 }
 
-/** A leader that stays, holds a lease, and brings every member of its group up to date. */
+/** Expects a stable leader that holds a lease and brings every member of its group up to date. */
 function expectRecovered(cluster: Cluster): void {
   const leader = cluster.leader();
   expect(leader, 'a leader is elected once faults end').not.toBeNull();
@@ -88,7 +88,7 @@ test(
 );
 
 test(
-  'no lease breaks while leaders’ command threads stand still and pulses come and go',
+  'leases stay safe while the command thread of the leader stalls and thread heartbeats are intermittent',
   () => {
     let elections = 0;
     const count = runSeeds(true, ({ cluster }) => {

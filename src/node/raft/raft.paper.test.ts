@@ -1,11 +1,11 @@
-/** Elections and the log, one member at a time; the names give the dissertation's sections. */
+/** Tests elections and log replication on a single member. Test names cite sections of the Raft dissertation. */
 import { expect, test } from 'vitest';
 import type { Append } from './message.ts';
 import { entry, Solo, TIMEOUT_MS } from './testing/solo.ts';
 
 type AppendFields = Pick<Append, 'prevIndex' | 'prevTerm' | 'commit' | 'sentMs' | 'entries'>;
 
-/** An append with nothing in it but `fields`. */
+/** Returns the fields of an empty append, overridden by `fields`. */
 function append(fields: Partial<AppendFields> & { term?: number }): AppendFields {
   return { prevIndex: 0, prevTerm: 0, commit: 0, sentMs: 0, entries: [], ...fields };
 }
@@ -18,7 +18,7 @@ test('§3.3 a message of a newer term makes a leader a follower', () => {
   expect([a.raft.role, a.raft.term, a.raft.leaderId]).toEqual(['follower', 2, 'b']);
 });
 
-test('§3.3 a leader of an earlier term is told of the present one and not followed', () => {
+test('§3.3 a leader of an earlier term is sent the current term and is not followed', () => {
   const a = new Solo('abc', { term: 5 });
   a.hear('append', 'b', append({ term: 4 }));
   expect(a.raft.leaderId).toBe('');
@@ -27,7 +27,7 @@ test('§3.3 a leader of an earlier term is told of the present one and not follo
   expect(a.take('heartbeat-reply')).toMatchObject([{ to: 'b', term: 5 }]);
 });
 
-test('§3.4 a member stands once it has heard no leader for an election timeout, and not before', () => {
+test('§3.4 a member starts an election only after an election timeout without a message from a leader', () => {
   const a = new Solo();
   for (let i = 0; i < 20; i++) {
     a.pass(TIMEOUT_MS - 5);
@@ -41,7 +41,7 @@ test('§3.4 a member stands once it has heard no leader for an election timeout,
   expect(a.take('pre-vote').map(({ to }) => to)).toEqual(['b', 'c']);
 });
 
-test('§3.4 a candidate counts its own vote, and asks for others, once its vote is on disk', () => {
+test('§3.4 a candidate counts its own vote and requests others only once its vote is durable', () => {
   const a = new Solo();
   a.pass(2 * TIMEOUT_MS + 10);
   a.hear('pre-vote-reply', 'b', { term: 1, granted: true });
@@ -54,7 +54,7 @@ test('§3.4 a candidate counts its own vote, and asks for others, once its vote 
   expect(a.raft.role).toBe('leader');
 });
 
-test('§3.4 a candidate that is refused by a majority does not lead', () => {
+test('§3.4 a candidate that a majority rejects does not become leader', () => {
   const a = new Solo();
   a.pass(2 * TIMEOUT_MS + 10);
   a.hear('pre-vote-reply', 'b', { term: 1, granted: true });
@@ -65,7 +65,7 @@ test('§3.4 a candidate that is refused by a majority does not lead', () => {
   expect(a.raft.role).toBe('candidate');
 });
 
-test('§3.4 a member votes once in a term, also across a restart, and only once it is on disk', () => {
+test('§3.4 a member votes once per term, even across a restart, and replies only once the vote is durable', () => {
   const a = new Solo();
   a.pass(TIMEOUT_MS - 5);
   a.nowMs += 10;
@@ -87,7 +87,7 @@ test('§3.4 a member votes once in a term, also across a restart, and only once 
   ]);
 });
 
-test('§3.4 a vote that was not on disk at a crash was never given', () => {
+test('§3.4 a vote that was not durable at a crash is never sent', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS;
   a.hear('vote', 'b', { term: 3, lastIndex: 0, lastTerm: 0, handOver: false });
@@ -97,7 +97,7 @@ test('§3.4 a vote that was not on disk at a crash was never given', () => {
   expect(a.raft.term).toBe(0);
 });
 
-test('§3.5 a follower refuses what does not follow its log, and says where the logs can agree', () => {
+test('§3.5 a follower rejects an append that does not match its log, with a hint where the logs can match', () => {
   const a = new Solo('abc', { log: [1, 1, 2, 2, 2, 4, 4] });
   a.hear('append', 'b', append({ term: 6, prevIndex: 9, prevTerm: 6 }));
   expect(a.take('append-reply')).toMatchObject([
@@ -107,7 +107,7 @@ test('§3.5 a follower refuses what does not follow its log, and says where the 
   expect(a.take('append-reply')).toMatchObject([{ index: 7, hintIndex: 5, hintTerm: 2 }]);
 });
 
-test('§3.5 a follower drops what conflicts, keeps what does not, and acknowledges it from disk', () => {
+test('§3.5 a follower truncates only conflicting entries, and acknowledges entries once they are durable', () => {
   const a = new Solo('abc', { log: [1, 1, 2, 2] });
   const entries = [entry(2, 1), entry(3, 3), entry(4, 3)];
   a.hear('append', 'b', append({ term: 3, prevIndex: 1, prevTerm: 1, entries }));
@@ -120,14 +120,14 @@ test('§3.5 a follower drops what conflicts, keeps what does not, and acknowledg
   expect(a.raft.lastIndex, 'an older append cuts nothing').toBe(4);
 });
 
-test('§3.5 a follower commits no further than the message shows that its log is the leader’s', () => {
+test('§3.5 a follower commits no further than the append proves that the logs match', () => {
   const a = new Solo('abc', { log: [1, 1, 1] });
   a.hear('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3 }));
   expect(a.raft.commitIndex).toBe(1);
   expect(a.committed.map(({ index }) => index)).toEqual([1]);
 });
 
-test('§3.5 a leader finds where a follower’s log agrees in one step per term', () => {
+test('§3.5 a leader finds where the log of a follower matches in one round trip per term', () => {
   const a = new Solo('abc', { log: [1, 1, 1, 4, 4, 5, 5, 6, 6] });
   a.lead();
   expect(a.take('append').filter(({ to }) => to === 'b')).toMatchObject([{ prevIndex: 9 }]);
@@ -141,7 +141,7 @@ test('§3.5 a leader finds where a follower’s log agrees in one step per term'
   expect(sent.map(({ term }) => term)).toEqual([4, 4, 5, 5, 6, 6, 7]);
 });
 
-test('§3.5 a lost append is noticed by the next heartbeat’s answer', () => {
+test('§3.5 a lost append is detected after the next heartbeat reply', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -159,7 +159,7 @@ test('§3.5 a lost append is noticed by the next heartbeat’s answer', () => {
   expect(a.take('append')).toMatchObject([{ to: 'b', prevIndex: 1, entries: [{ index: 2 }] }]);
 });
 
-test('§3.6.1 a member votes for nobody whose log is behind its own', () => {
+test('§3.6.1 a member does not vote for a candidate whose log is behind its own', () => {
   const a = new Solo('abc', { log: [1, 2, 2] });
   a.nowMs += TIMEOUT_MS;
   const ask = (lastIndex: number, lastTerm: number): boolean => {
@@ -188,7 +188,7 @@ test('§3.6.2 entries of earlier terms are committed only along with one of the 
   expect(a.committed.map(({ index }) => index)).toEqual([1, 2, 3]);
 });
 
-test('§6.2 a leader out of touch with a majority for an election timeout steps down', () => {
+test('§6.2 a leader that cannot reach a majority for an election timeout steps down', () => {
   const a = new Solo('abcde');
   a.lead();
   const led: boolean[] = [];
@@ -202,7 +202,7 @@ test('§6.2 a leader out of touch with a majority for an election timeout steps 
   expect([a.raft.role, a.raft.term, a.raft.leaderId]).toEqual(['follower', 1, '']);
 });
 
-test('§6.2 a leader that was asleep first reads what came meanwhile', () => {
+test('§6.2 a leader that was paused processes pending messages before it checks for a majority', () => {
   const a = new Solo();
   a.lead();
   a.nowMs += 10 * TIMEOUT_MS;
@@ -213,7 +213,7 @@ test('§6.2 a leader that was asleep first reads what came meanwhile', () => {
   expect(a.raft.role).toBe('leader');
 });
 
-test('§9.6 a member that cannot win raises no term, its own neither', () => {
+test('§9.6 a member that cannot win raises no term, not even its own', () => {
   const a = new Solo('abc', { term: 4 });
   a.pass(20 * TIMEOUT_MS);
   expect([a.raft.role, a.raft.term]).toEqual(['pre-candidate', 4]);
@@ -223,13 +223,13 @@ test('§9.6 a member that cannot win raises no term, its own neither', () => {
   expect([a.raft.role, a.raft.term]).toEqual(['follower', 7]);
 });
 
-test('§9.6 a pre-vote for a term that is past is refused with the present one', () => {
+test('§9.6 a pre-vote for a past term is rejected with the current term', () => {
   const a = new Solo('abc', { term: 4 });
   a.hear('pre-vote', 'b', { term: 4, lastIndex: 9, lastTerm: 9 });
   expect(a.take('pre-vote-reply')).toMatchObject([{ term: 4, granted: false }]);
 });
 
-test('§10.2.1 an append leaves before the leader’s own write, whose copy counts after it', () => {
+test('§10.2.1 an append is sent before the leader writes it, and the copy of the leader counts only once durable', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -252,7 +252,7 @@ test('§10.2.1 a majority of others commits without the leader’s own disk', ()
   expect(a.raft.durableIndex).toBe(index - 1);
 });
 
-test('a leader sends no more than its window, and goes on when it is acknowledged', () => {
+test('a leader sends no more than its window, and resumes after an acknowledgment', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -265,7 +265,7 @@ test('a leader sends no more than its window, and goes on when it is acknowledge
   expect(a.take('append').filter(({ to }) => to === 'b').length).toBe(2);
 });
 
-test('several proposals before one Ready leave as one append', () => {
+test('several proposals before one Ready are sent as one append', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -275,7 +275,7 @@ test('several proposals before one Ready leave as one append', () => {
   expect(a.take('append').map(({ entries }) => entries.length)).toEqual([3]);
 });
 
-test('the commit index goes with the next entries, or with a tick when nothing else is on its way', () => {
+test('the commit index is sent with the next entries, or at a tick if no entries are in flight', () => {
   const a = new Solo();
   a.lead();
   a.ack('b');
@@ -301,7 +301,7 @@ test('the commit index goes with the next entries, or with a tick when nothing e
   ]);
 });
 
-test('a group of one voter elects itself and commits by its own disk', () => {
+test('a group of one voter elects itself and commits once its own write is durable', () => {
   const a = new Solo('a');
   a.lead();
   expect(a.raft.role).toBe('leader');
@@ -313,7 +313,7 @@ test('a group of one voter elects itself and commits by its own disk', () => {
   expect(a.raft.commitIndex).toBe(index);
 });
 
-test('a member with a stand delay stands later; one that is not free to stand does not', () => {
+test('an election delay postpones elections, and a member that may not campaign starts none', () => {
   const a = new Solo('abc', { options: { standDelayMs: 500 } });
   a.pass(590);
   expect(a.raft.role).toBe('follower');
@@ -336,7 +336,7 @@ test('entries that reached the disk without their hard state raise the term', ()
   expect(a.disk.hardState).toMatchObject({ term: 3, vote: '' });
 });
 
-test('the commit hint says nothing that is not on disk', () => {
+test('the commit hint covers only durable entries', () => {
   const a = new Solo('abc', { log: [1] });
   const entries = [entry(2, 2), entry(3, 2)];
   a.hear('append', 'b', append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 3, entries }));
@@ -346,7 +346,7 @@ test('the commit hint says nothing that is not on disk', () => {
   expect(a.disk.hardState).toEqual({ term: 3, vote: '', commit: 1 });
 });
 
-test('a heartbeat commits nothing that its leader does not hold, also where a disk was set back', () => {
+test('a heartbeat commits nothing that differs from the log of the leader, even after a disk rollback', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
   a.hear('heartbeat', 'b', { term: 2, commit: 2, commitTerm: 2, sentMs: 0 });
   expect(a.raft.commitIndex).toBe(0);
@@ -354,7 +354,7 @@ test('a heartbeat commits nothing that its leader does not hold, also where a di
   expect(a.raft.commitIndex).toBe(2);
 });
 
-test('a commit message commits nothing that its leader does not hold', () => {
+test('a commit message commits nothing that differs from the log of the leader', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
   a.hear('commit', 'b', { term: 2, commit: 2, commitTerm: 2 });
   a.hear('commit', 'b', { term: 2, commit: 3, commitTerm: 1 });
@@ -364,7 +364,7 @@ test('a commit message commits nothing that its leader does not hold', () => {
   expect([a.take('append-reply'), a.take('heartbeat-reply')]).toEqual([[], []]);
 });
 
-test('where clients read it is told at once what is committed, unless entries have said it', () => {
+test('a follower that serves reads is sent the commit index immediately, unless an append carried it', () => {
   const a = new Solo();
   a.lead();
   for (const id of ['b', 'c']) a.ack(id);
@@ -392,7 +392,7 @@ test('where clients read it is told at once what is committed, unless entries ha
   expect(told(), 'nobody reads there any more').toEqual([]);
 });
 
-test('a follower whose disk was set back refuses a heartbeat that names what it acknowledged', () => {
+test('a follower whose disk was rolled back rejects a heartbeat that names an entry it had acknowledged', () => {
   const a = new Solo('abc', { log: [1, 1], term: 2 });
   const heartbeat = { term: 2, commit: 3, commitTerm: 2, sentMs: 7 };
   a.hear('heartbeat', 'b', heartbeat);
@@ -403,7 +403,7 @@ test('a follower whose disk was set back refuses a heartbeat that names what it 
   expect(a.take('append-reply')).toEqual([]);
 });
 
-test('who lost what it had acknowledged is found out, and counts no more', () => {
+test('a follower that lost acknowledged entries is detected and no longer counts', () => {
   const a = new Solo();
   a.lead();
   a.propose();
@@ -421,14 +421,14 @@ test('who lost what it had acknowledged is found out, and counts no more', () =>
   expect(a.take('append').some(({ to }) => to === 'b')).toBe(false);
 });
 
-test('an entry that goes to a follower is whole, also when it is let go of as soon as it was sent', () => {
+test('an entry sent to a follower is intact even if it is evicted from the cache right after sending', () => {
   const large = 1 << 20;
   const a = new Solo('abc', {
     options: { maxAppendBytes: 2 * large, maxInFlightBytes: 4 * large },
   });
   a.lead();
   a.ack('b');
-  // c has answered nothing yet: all that it was sent is the probe
+  // c has not replied yet, so it has been sent only the probe.
   const index = a.propose(large);
   a.sync();
   a.take('append');
@@ -439,7 +439,7 @@ test('an entry that goes to a follower is whole, also when it is let go of as so
   expect(toC.flatMap(({ entries }) => entries.map(({ payload }) => payload.length))).toEqual([
     large,
   ]);
-  // and then it is in memory no more
+  // The entry is then evicted from memory.
   a.act();
   expect(a.raft.cachedBytes).toBeLessThan(large);
 });

@@ -1,11 +1,11 @@
 /**
- * Raft: the public face of the consensus core, one instance per member of a shard. It agrees with its
- * peers on a log of opaque entries. SPEC.md numbers its rules; "§" means Ongaro's dissertation.
+ * The public API of the Raft consensus core. Each member of a shard has one instance, which agrees with its peers on a
+ * log of opaque entries. SPEC.md lists the numbered rules; "§" refers to Ongaro's dissertation.
  *
- * Pure: messages, time, proposals and "that is on disk now" come in; `takeReady` says what to write,
- * send and apply. The same calls give the same results. Calls do not nest.
+ * The core does no I/O. Its inputs are messages, time, proposals and write completions, and `takeReady` returns the
+ * data to write, send and apply. It is deterministic. Calls must not be nested.
  *
- * Times are this member's own monotonic milliseconds; a caller passes the present one each time.
+ * Times are this member's monotonic milliseconds. The caller passes the current time with each call.
  */
 import { invariant, unreachable } from '#base/invariant.ts';
 import { Core, type Role } from './core.ts';
@@ -28,27 +28,27 @@ export type { Role } from './core.ts';
 export type { LogReader, RaftOptions, Recovered } from './options.ts';
 export type { Persist, Ready } from './ready.ts';
 
-/** Committed entries in one Ready; more come with the next. */
+/** The size limit for the committed entries in one Ready. The rest follow in the next. */
 const COMMITTED_BYTES = 4 * 1024 * 1024;
 
-/** What a leader knows of one other member. */
+/** A leader's view of one other member. */
 export interface FollowerProgress {
   readonly id: string;
   readonly learner: boolean;
-  /** The highest index known to be on its disk. */
+  /** The highest index known to be durable on the member. */
   readonly match: number;
   /** The next index to send. */
   readonly next: number;
-  /** When it last answered in this term, by this member's clock; the start of the term if never. */
+  /** The time of the member's last reply in this term on the leader's clock, or the start of the term if none. */
   readonly lastContactMs: number;
   readonly bytesInFlight: number;
-  /** In touch within the election timeout, and all that the leader has was sent to it. */
+  /** The member replied within the election timeout and has been sent the entire log. */
   readonly caughtUp: boolean;
-  /** It refused what it had acknowledged before: its disk was set back; it needs a new memberId. */
+  /** The member rejected entries that it had acknowledged, so its disk was rolled back. It needs a new memberId. */
   readonly lostLog: boolean;
-  /** The last entry of the snapshot file that it is offered; 0 while it gets entries. */
+  /** The index of the snapshot offered to the member, or 0 while it receives entries. */
   readonly offeredIndex: number;
-  /** Bytes that its disk has room for, as it last said; Infinity until then. */
+  /** The free disk space that the member last reported, or Infinity before its first report. */
   readonly freeBytes: number;
 }
 
@@ -81,7 +81,7 @@ export class Raft {
     return this.#core.leaderId;
   }
 
-  /** The oldest entry that is kept; lastIndex + 1 when none is. */
+  /** The index of the oldest retained entry, or lastIndex + 1 if the log is empty. */
   get firstIndex(): number {
     return this.#core.log.firstIndex;
   }
@@ -95,20 +95,20 @@ export class Raft {
   }
 
   /**
-   * The commit index, if the present term and vote are on disk; else 0, which does not last. A snapshot file gets its
-   * name only when this has reached its index: were the file to survive a crash and the term in which its entries
-   * were committed not, an older leader that knows nothing of them could be followed (SPEC R13).
+   * The commit index if the current term and vote are durable, and temporarily 0 otherwise. A snapshot may be published
+   * only once this has reached its index. Otherwise the snapshot could survive a crash that loses the term in which its
+   * entries were committed, and the member could then follow an older leader that lacks those entries (SPEC R13).
    */
   get settledIndex(): number {
     return this.#core.durability.hardStateDurable ? this.#core.log.commitIndex : 0;
   }
 
-  /** The last index of the present log that is on this member's disk; 0 while that log's restart is not. */
+  /** The last index of the current log that is durable on this member, or 0 while a log restart is not durable. */
   get durableIndex(): number {
     return this.#core.durability.durableIndex;
   }
 
-  /** Bytes of the entries that were handed to this member's disk, and are not durable there yet. */
+  /** The size of the entries that were submitted to this member's disk and are not yet durable. */
   get unsyncedBytes(): number {
     return this.#core.durability.unsyncedBytes;
   }
@@ -118,19 +118,19 @@ export class Raft {
     return this.#core.log.cachedBytes;
   }
 
-  /** The membership that counts now: the newest in the log, committed or not. */
+  /** The current membership: the newest in the log, committed or not. */
   get membership(): Membership {
     return this.#core.memberships.current;
   }
 
-  /** The index of the entry that says {@link membership}; 0 for the initial one. */
+  /** The index of the entry that set {@link membership}, or 0 for the initial one. */
   get configIndex(): number {
     return this.#core.memberships.index;
   }
 
   /**
-   * The membership that a snapshot of entry `index` has to say: that of the newest config entry up to it. `index` is at
-   * least what {@link applied} was last told.
+   * Returns the membership that a snapshot at `index` must record: that of the newest config entry up to `index`.
+   * `index` must be at least the last index passed to {@link applied}.
    */
   membershipAt(index: number): { readonly configIndex: number; readonly membership: Membership } {
     return this.#core.memberships.at(index);
@@ -142,28 +142,28 @@ export class Raft {
     return leadership !== null && log.commitIndex >= leadership.firstIndex;
   }
 
-  /** True from `transferTo` until the hand-over succeeds (another role) or fails. */
+  /** True from `transferTo` until the leadership transfer succeeds (the role changes) or fails. */
   get transferring(): boolean {
     return (this.#core.leadership?.handOver ?? null) !== null;
   }
 
-  /** The term of the entry at `index`: from the one before the first kept entry to the last; 0 at index 0. */
+  /** Returns the term of the entry at `index`, from firstIndex - 1 to lastIndex. The term at index 0 is 0. */
   termAt(index: number): number {
     return this.#core.log.termAt(index);
   }
 
-  /** Takes in a message from a peer. */
+  /** Processes a message from a peer. */
   step(message: Message, nowMs: number): void {
     this.#advance(nowMs);
     if (message.to === this.id && message.from !== this.id) this.#dispatch(message);
   }
 
-  /** To be called when {@link dueMs} has come, if not before; every 10 ms or so while there is something to do. */
+  /** Runs the timers. Call it no later than {@link dueMs}, and about every 10 ms while there is work in progress. */
   tick(nowMs: number): void {
     const core = this.#core;
     this.#advance(nowMs);
-    // After a pause of this process, what the others sent meanwhile is still to be read: one more
-    // interval before anyone is judged by their silence.
+    // After a pause of this process, messages from peers may still be unread. Wait one more interval before treating
+    // any peer as unresponsive.
     const late =
       !this.#wasLate && core.nowMs - this.#lastTickMs > core.options.electionTimeoutMs / 2;
     this.#wasLate = late;
@@ -177,7 +177,7 @@ export class Raft {
     }
   }
 
-  /** When the next {@link tick} is due, though nothing comes until then. */
+  /** The time at which the next {@link tick} is due if there is no input before then. */
   get dueMs(): number {
     const core = this.#core;
     const { leadership, standAtMs } = core;
@@ -185,14 +185,14 @@ export class Raft {
   }
 
   /**
-   * Appends an application entry (kind 2 to 255). Returns its index; 0 when this member does not lead
-   * or is handing over. `payload` is copied.
+   * Appends an application entry (kind 2 to 255) and returns its index. Returns 0 if this member is not the leader or
+   * is transferring leadership. `payload` is copied.
    */
   propose(kind: number, payload: Uint8Array, nowMs: number): number {
     this.#advance(nowMs);
     invariant(
       kind > ENTRY_CONFIG && kind <= ENTRY_KIND_MAX,
-      'an application entry has its own kind',
+      'an application entry must have a kind from 2 to 255',
     );
     const { leadership } = this.#core;
     if (leadership === null || leadership.handOver !== null) return 0;
@@ -200,18 +200,19 @@ export class Raft {
   }
 
   /**
-   * This member goes on alone, in a new generation that begins with an application entry; its index. Only by a person's
-   * order, when the others are lost: what they have and this log has not is gone, and they must not be heard again.
+   * Continues with this member alone, in a new generation that starts with an application entry, and returns that
+   * entry's index. Use it only on an administrator's request, when the other members are lost. Entries that only they
+   * have are discarded, and their messages must never be accepted again.
    */
   beginGeneration(generation: number, kind: number, payload: Uint8Array, nowMs: number): number {
     this.#advance(nowMs);
     return beginGeneration(this.#core, generation, kind, payload);
   }
 
-  /** What is to be done now; null when nothing is. Call until null: it hands out a part at a time. */
+  /** Returns the pending work, or null if there is none. Call it until it returns null; work comes in portions. */
   takeReady(): Ready | null {
     const { durability, log, leadership } = this.#core;
-    // before anything of the log is given out: what is let go of may not be looked at again
+    // Trim before returning any entries, because trimmed payloads must not be accessed again.
     this.#core.trimLog();
     if (leadership !== null) leader.replicate(this.#core, leadership);
     const persist = durability.takePersist(this.#hardState);
@@ -222,7 +223,7 @@ export class Raft {
     return persist === null && nothing ? null : { persist, messages, committed, fetch };
   }
 
-  /** Persist unit `seq`, and every one before it, is on disk. */
+  /** Reports that the write `seq`, and every earlier one, is durable. */
   persisted(seq: number, nowMs: number): void {
     const core = this.#core;
     this.#advance(nowMs);
@@ -234,26 +235,26 @@ export class Raft {
     core.trimLog();
   }
 
-  /** The committed entries up to `index` were applied: their payloads will not be looked at again. */
+  /** Reports that the committed entries up to `index` were applied. Their payloads must not be accessed again. */
   applied(index: number): void {
     this.#core.applied(index);
   }
 
   /**
-   * A snapshot file of this member is whole, verified and durable: the log up to its index may be dropped, and it is
-   * what followers are offered that need more than the log has. An older one than the last is no news.
+   * Reports that a local snapshot is complete, verified and durable. The log can then be compacted up to its index, and
+   * it is offered to followers that need compacted entries. It is ignored if it is not newer than the last one.
    */
   snapshotTaken(meta: SnapshotMeta): void {
     const core = this.#core;
     if (core.snapshot !== null && meta.index <= core.snapshot.index) return;
-    invariant(meta.index <= core.log.commitIndex, 'a snapshot covers what is committed');
-    invariant(core.log.matches(meta.index, meta.term), 'a snapshot is one of this log');
+    invariant(meta.index <= core.log.commitIndex, 'a snapshot must cover only committed entries');
+    invariant(core.log.matches(meta.index, meta.term), 'a snapshot must match the log');
     core.snapshot = meta;
   }
 
   /**
-   * The newest file turned out damaged: from now on `older` is the newest, if the log goes on from it; else false, and
-   * nothing changes.
+   * Reports that the newest snapshot is damaged. If the log continues from `older`, that snapshot becomes the newest.
+   * Otherwise this returns false and changes nothing.
    */
   snapshotLost(older: SnapshotMeta): boolean {
     const core = this.#core;
@@ -262,29 +263,33 @@ export class Raft {
     return goesOn;
   }
 
-  /** The last entry of the newest snapshot file that the core was told of; 0 when there is none. */
+  /** The index of the newest snapshot known to the core, or 0 if there is none. */
   get snapshotIndex(): number {
     return this.#core.snapshot?.index ?? 0;
   }
 
   /**
-   * Entries up to `index` are not needed any more, at most the index of the newest snapshot and what was applied.
-   * As far as they are on disk they are not read from this call on: what is before `firstIndex` may go there.
+   * Compacts the log up to `index`, which must not exceed the newest snapshot's index or the applied index. Only
+   * durable entries are compacted. Entries before `firstIndex` are never read again, so the caller may delete them from
+   * disk.
    */
   compact(index: number): void {
     const { log, snapshot, appliedIndex, durability } = this.#core;
     const last = Math.min(index, durability.durableIndex);
     if (last < log.firstIndex) return;
-    invariant(snapshot !== null && index <= snapshot.index, 'only what a snapshot has is dropped');
-    invariant(index <= appliedIndex, 'only what was applied is dropped');
+    invariant(
+      snapshot !== null && index <= snapshot.index,
+      'compaction must be covered by a snapshot',
+    );
+    invariant(index <= appliedIndex, 'only applied entries can be compacted');
     log.compact(last);
   }
 
   /**
-   * A file of {@link Ready.fetch} is durable under its name. True: the state machine is to be restored from
-   * it, what was handed out and not applied yet is to be forgotten, and the entries after it are handed out
-   * next. If the log does not lead there it restarts, by a unit for the disk, and the leader hears of it
-   * after that. False: it is not wanted any more, nothing has changed.
+   * Reports that a snapshot from {@link Ready.fetch} is durably published. If this returns true, the caller must
+   * restore the state machine from it and discard delivered entries that are not yet applied; delivery resumes after
+   * the snapshot. If the log lacks the snapshot's last entry, a write restarts the log, and the leader is notified once
+   * that is durable. If this returns false, the snapshot is no longer needed and nothing has changed.
    */
   install(meta: SnapshotMeta, nowMs: number): boolean {
     this.#advance(nowMs);
@@ -292,9 +297,9 @@ export class Raft {
   }
 
   /**
-   * The pulse of member `id` answered one that this member's pulse sent at `sentMs` in the present term: counts like an
-   * answered heartbeat, for the lease and for being in touch. To be told of what is new before `tick`; a time after
-   * `nowMs` does not count.
+   * Reports that member `id` acknowledged a thread heartbeat that this member sent at `sentMs` in the current term. It
+   * counts like a heartbeat reply, for the lease and for reachability. Report new acknowledgments before `tick`. A time
+   * after `nowMs` is ignored.
    */
   pulseAcked(id: string, sentMs: number, nowMs: number): void {
     this.#advance(nowMs);
@@ -303,21 +308,22 @@ export class Raft {
   }
 
   /**
-   * This member's pulse answered a leader of `term` at `atMs`: puts off elections and promises as a heartbeat does that
-   * came then. To be told before `tick`; a time after `nowMs` or before the last does not count.
+   * Reports that this member's heartbeat thread acknowledged a leader of `term` at `atMs`. This delays elections and
+   * votes like a heartbeat received at that time. Call it before `tick`. A time after `nowMs`, or not after the
+   * previously reported time, is ignored.
    */
   heardPulse(term: number, atMs: number, nowMs: number): void {
     this.#advance(nowMs);
     if (term === this.#core.term) follower.heardPulse(this.#core, atMs);
   }
 
-  /** Clients read at member `id` until then: {@link tellReaders} is for it, too. */
+  /** Records that member `id` serves reads until `untilMs`, so that {@link tellReaders} includes it. */
   readersAt(id: string, untilMs: number): void {
     const follower = this.#core.leadership?.find(id);
     if (follower) follower.readersUntilMs = untilMs;
   }
 
-  /** Clients read at some other member. */
+  /** Returns whether any follower serves reads. */
   hasReaders(nowMs: number): boolean {
     const { leadership } = this.#core;
     if (leadership === null) return false;
@@ -326,8 +332,8 @@ export class Raft {
   }
 
   /**
-   * Tells members where clients read what is committed, unless entries have just done so. Without this they hear of
-   * it with the next entries, or after a tick. True when there is a message for someone.
+   * Sends the commit index to followers that serve reads, unless an append has just carried it. Without this call they
+   * receive it with the next entries or after a tick. Returns true if a message was queued.
    */
   tellReaders(): boolean {
     const { leadership } = this.#core;
@@ -335,8 +341,8 @@ export class Raft {
   }
 
   /**
-   * Bytes of free disk space that a majority of the voters, this leader among them, has at least, by what
-   * they last said; who said nothing yet counts as having room. On others, this member's own.
+   * Returns the free disk bytes that a majority of the voters (counting this leader) has at least, from their latest
+   * reports. A voter that has not reported counts as unlimited. On a non-leader, returns this member's own value.
    */
   majorityFreeBytes(): number {
     const { leadership } = this.#core;
@@ -344,7 +350,7 @@ export class Raft {
     return leader.majorityFreeBytes(this.#core, leadership);
   }
 
-  /** As {@link majorityFreeBytes}, of the member that has least. */
+  /** Like {@link majorityFreeBytes}, but returns the minimum over all members. */
   leastFreeBytes(): number {
     let least = this.#core.freeBytes();
     for (const { freeBytes } of this.#core.leadership?.followers ?? []) {
@@ -353,12 +359,12 @@ export class Raft {
     return least;
   }
 
-  /** True while this member leads and nobody else can have been elected. */
+  /** Returns true while this member is the leader and no other member can have been elected. */
   leaseValid(nowMs: number): boolean {
     return this.#core.leadership?.lease.valid(nowMs) ?? false;
   }
 
-  /** The clock is in doubt: no lease until a majority acknowledges a round sent after now. */
+  /** Call when the clock is unreliable. Suspends the lease until a majority acknowledges a round sent after now. */
   dropLease(nowMs?: number): void {
     if (nowMs !== undefined) this.#advance(nowMs);
     this.#core.leadership?.lease.drop(this.#core.nowMs);
@@ -371,10 +377,10 @@ export class Raft {
   }
 
   /**
-   * Hands leadership to the voter `target`; false when this member does not lead, is handing over
-   * already, or `target` is not another voter. Nothing can be proposed meanwhile. If the target does
-   * not get the whole log within an election timeout this member leads on; if it was told to stand and
-   * does not win within another one, this member stands again in a higher term.
+   * Transfers leadership to the voter `target`. Returns false if this member is not the leader, a transfer is in
+   * progress, or `target` is not another eligible voter. Proposals are refused meanwhile. If the target does not catch
+   * up within an election timeout, this member remains the leader. If the target is sent TimeoutNow and does not win
+   * within another election timeout, this member starts an election in a higher term.
    */
   transferTo(target: string, nowMs: number): boolean {
     this.#advance(nowMs);
@@ -382,7 +388,7 @@ export class Raft {
     return leadership !== null && handOver.startHandOver(this.#core, leadership, target);
   }
 
-  /** A leader's knowledge of every other member; empty on others. */
+  /** Returns the leader's view of every other member. Empty on a non-leader. */
   progress(): FollowerProgress[] {
     const core = this.#core;
     return (core.leadership?.followers ?? []).map((progress) => ({
@@ -399,18 +405,18 @@ export class Raft {
     }));
   }
 
-  /** False: this member does not stand, also not when it is told to (its disk is stalled). */
+  /** If false, this member starts no election, not even on TimeoutNow. Used while its disk is stalled. */
   setFreeToStand(on: boolean): void {
     this.#core.freeToStand = on;
   }
 
-  /** How much longer than others this member waits before it stands; from the next wait on. */
+  /** Sets the extra delay before this member starts an election. It applies from the next timer reset. */
   setStandDelay(delayMs: number): void {
-    invariant(delayMs >= 0, 'a stand delay is not negative');
+    invariant(delayMs >= 0, 'standDelayMs must not be negative');
     this.#core.standDelayMs = delayMs;
   }
 
-  /** Changes the membership by one member, if it still is the one at `plannedFromConfigIndex`. */
+  /** Proposes a single-member change, if the current config index is still `plannedFromConfigIndex`. */
   proposeMembership(
     change: MembershipChange,
     plannedFromConfigIndex: number,
@@ -461,7 +467,7 @@ export class Raft {
       follower.refuseEarlierTerm(core, message.from);
       return;
     }
-    // A leader is followed even if this member's log does not know it yet (§4.1).
+    // Follow a leader even if it is not yet in this member's membership (§4.1).
     if (message.term > core.term) core.follow(message.term, message.from);
     if (message.type === 'append') follower.onAppend(core, message);
     else if (message.type === 'commit') follower.onCommit(core, message);
@@ -471,7 +477,7 @@ export class Raft {
 
   #dispatchReply(message: Extract<Message, { type: `${string}-reply` }>): void {
     const core = this.#core;
-    // Who is no member, or no more, has no say.
+    // Ignore replies from non-members, including removed members.
     if (!core.isMember(message.from)) return;
     if (message.type === 'pre-vote-reply' && message.granted) {
       election.onPreVoteReply(core, message);

@@ -1,7 +1,7 @@
 /**
- * Reconfigure: one member in or out per entry (dissertation §4.1 to 4.3). Two changes are never under
- * way at once, and none before the leader has committed an entry of its own term: else majorities of
- * two configs that never met could both elect (the fault found in 2015).
+ * Proposes membership changes, one member per entry (dissertation §4.1 to §4.3). At most one change is uncommitted at a
+ * time, and none is allowed before the leader has committed an entry of its own term. Otherwise two configs with
+ * disjoint majorities could each elect a leader (the single-server change bug found in Raft in 2015).
  */
 import type { Core } from './core.ts';
 import { ENTRY_CONFIG } from './entry.ts';
@@ -27,7 +27,7 @@ export function reconfigure(
   if (plannedFrom !== memberships.index) return { refused: 'StaleConfig' };
   if (memberships.index > core.log.commitIndex) return { refused: 'ChangePending' };
   if (core.log.commitIndex < leadership.firstIndex) return { refused: 'OwnTermUncommitted' };
-  // The leader is never removed by itself: it hands over first.
+  // The leader never removes itself. It must transfer leadership first.
   const next = change.id === core.id ? null : changeMembership(memberships.current, change);
   if (next === null) return { refused: 'InvalidChange' };
   const refused =
@@ -36,7 +36,7 @@ export function reconfigure(
   return { index: appendOwn(core, leadership, ENTRY_CONFIG, encodeMembership(next)) };
 }
 
-/** Whether the group could go on at once with `voters`. */
+/** Returns null if the group could make progress immediately with `voters`, and otherwise the reason why not. */
 function judge(
   core: Core,
   change: MembershipChange,

@@ -1,24 +1,27 @@
-/** Snapshot: the image of the state machine after one entry; the log up to there may be dropped (dissertation §5). */
+/**
+ * Defines Raft's metadata for snapshots. A snapshot is the state machine after one entry, and allows the log up to that
+ * entry to be compacted (dissertation §5).
+ */
 import type { Membership } from './membership.ts';
 
-/** What Raft knows of a snapshot file; its content is the application's. */
+/** The metadata of a snapshot file. Its content is opaque to Raft. */
 export interface SnapshotMeta {
   /** The last entry that it covers, which is committed. */
   readonly index: number;
   readonly term: number;
-  /** The entry that says {@link membership}; 0 for the initial one. */
+  /** The index of the entry that set {@link membership}, or 0 for the initial one. */
   readonly configIndex: number;
-  /** The membership in force at `index`. */
+  /** The membership that applies at `index`. */
   readonly membership: Membership;
   readonly sizeBytes: number;
 }
 
-/** A file that a leader offers; it is to be fetched from `from`. */
+/** A snapshot that a leader offers. It is fetched from member `from`. */
 export interface SnapshotOffer extends SnapshotMeta {
   readonly from: string;
 }
 
-/** Where a log ends and what it knows of terms; of an empty one after `firstIndex - 1` too. */
+/** The index range and terms of a log, including an empty log that starts after `firstIndex - 1`. */
 interface LogOutline {
   readonly firstIndex: number;
   readonly lastIndex: number;
@@ -27,10 +30,10 @@ interface LogOutline {
 }
 
 /**
- * For whoever opens a log next to its snapshot files: true when the log found on disk goes on through the end of the
- * newest file. False after a crash between a file's getting its name and the log's restart: the log is shorter, or has
- * another entry there. Then it counts as empty, and the next entry is `snapshot.index + 1`: what it holds is
- * covered by the file or was never committed.
+ * Returns true if the log found on disk continues from the last entry of the newest snapshot. Call it when opening a
+ * log. It returns false after a crash between publishing a snapshot and restarting the log: the log is then shorter, or
+ * has a different entry at that index. Such a log counts as empty, with `snapshot.index + 1` as its next index, because
+ * its entries are either covered by the snapshot or were never committed.
  */
 export function logGoesOn(
   log: LogOutline,

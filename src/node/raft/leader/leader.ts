@@ -1,9 +1,9 @@
 /**
- * Leader: replicates its log, counts what a majority has on disk, keeps its lease, and steps down when
- * it has lost touch with a majority (CheckQuorum, dissertation §6.2).
+ * Implements the leader role. The leader replicates its log, commits entries that are durable on a majority, renews its
+ * lease, and steps down if it cannot reach a majority (CheckQuorum, dissertation §6.2).
  *
- * Entries go out with the next Ready, before they are on the leader's own disk; its own copy counts
- * only when it is (§10.2.1). Only entries of its own term are committed by counting (§3.6.2).
+ * Entries are sent with the next Ready, before they are on the leader's own disk. The leader's copy counts only once it
+ * is durable (§10.2.1). Only entries of the leader's own term are committed by counting replicas (§3.6.2).
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from '#node/raft/core.ts';
@@ -12,16 +12,16 @@ import { Leadership } from './leadership.ts';
 import type { AppendReply, HeartbeatReply } from '#node/raft/message.ts';
 import type { Progress } from './progress.ts';
 
-/** Entries that a probe carries: it is likely to be refused, so not many. */
+/** The size limit for the entries in a probe. It is small because a probe is likely to be rejected. */
 const PROBE_BYTES = 16 * 1024;
 
-/** A member whose pulse has been silent for this part of an election timeout is asked by the core. */
+/** The core resumes heartbeats if no thread heartbeat is acknowledged for this fraction of an election timeout. */
 const SILENT_PULSE = 0.5;
 
 const NO_PAYLOAD = new Uint8Array(0);
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** A candidate has a majority. */
+/** Makes a candidate that has won a majority the leader. */
 export function lead(core: Core): void {
   const { electionTimeoutMs, leaseFraction } = core.options;
   const firstIndex = core.log.lastIndex + 1;
@@ -36,7 +36,7 @@ export function lead(core: Core): void {
   appendOwn(core, leadership, ENTRY_NOOP, NO_PAYLOAD);
 }
 
-/** Appends an entry of this leader's own; returns its index. */
+/** Appends a new entry in the leader's term and returns its index. */
 export function appendOwn(
   core: Core,
   leadership: Leadership,
@@ -53,7 +53,7 @@ export function appendOwn(
   return index;
 }
 
-/** Heartbeats, and the check that a majority is in touch; a `late` tick judges nobody. */
+/** Sends heartbeats and checks that a majority is reachable. A `late` tick skips that check. */
 export function tickLeader(core: Core, leadership: Leadership, late: boolean): void {
   if (!late && core.nowMs - majorityContactMs(core, leadership) >= core.options.electionTimeoutMs) {
     core.follow(core.term, '');
@@ -66,8 +66,8 @@ export function tickLeader(core: Core, leadership: Leadership, late: boolean): v
 }
 
 /**
- * When the next heartbeats are due. They are rare while they would say nothing new and pulses keep the lease: everybody
- * has the whole log, and knows that it is committed.
+ * Returns when the next heartbeats are due. They are sent only once per election timeout while they carry no new
+ * information (every follower has the entire log and the commit index) and thread heartbeats renew the lease.
  */
 export function heartbeatDueMs(core: Core, leadership: Leadership): number {
   const { electionTimeoutMs, heartbeatMs } = core.options;
@@ -101,8 +101,8 @@ function sendHeartbeat(core: Core, follower: Progress): void {
 }
 
 /**
- * The commit index goes with the next entries. A follower that has had none for a whole tick gets it in a
- * message of its own: one for each batch would cost as much as the batch.
+ * Schedules a separate message with the commit index for followers that have not received it by this tick. Normally it
+ * is piggybacked on the next entries, because a separate message per batch would cost as much as the batch.
  */
 function tellCommit(core: Core, leadership: Leadership): void {
   for (const follower of leadership.followers) {
@@ -113,8 +113,8 @@ function tellCommit(core: Core, leadership: Leadership): void {
 }
 
 /**
- * Tells followers whose clients read what is committed, if no append has. Who was not sent all of it hears of it with
- * the rest. True when there is a message.
+ * Sends the commit index to followers that serve reads, unless an append has already carried it. A follower that has
+ * not been sent all committed entries receives it with the remaining ones. Returns true if a message was queued.
  */
 export function tellReaders(core: Core, leadership: Leadership): boolean {
   const commit = core.log.commitIndex;
@@ -131,13 +131,16 @@ export function tellReaders(core: Core, leadership: Leadership): boolean {
   return told;
 }
 
-/** An append of this term was answered. */
+/** Handles an append reply of the current term. */
 export function onAppendReply(core: Core, leadership: Leadership, message: AppendReply): void {
   const follower = leadership.find(message.from);
   if (follower === null) return;
   contact(core, leadership, follower, message);
   if (message.accepted) {
-    invariant(message.index <= core.log.lastIndex, 'a follower has no more than it was sent');
+    invariant(
+      message.index <= core.log.lastIndex,
+      'a follower must not acknowledge an index beyond the log of the leader',
+    );
     if (follower.accepted(message.index, core.nowMs)) commitByCounting(core, leadership);
   } else {
     const agree = core.log.lastAtOrBelowTerm(message.hintIndex, message.hintTerm);
@@ -146,7 +149,7 @@ export function onAppendReply(core: Core, leadership: Leadership, message: Appen
   leadership.appendDue = true;
 }
 
-/** A heartbeat of this term was answered. */
+/** Handles a heartbeat reply of the current term. */
 export function onHeartbeatReply(
   core: Core,
   leadership: Leadership,
@@ -160,8 +163,8 @@ export function onHeartbeatReply(
 }
 
 /**
- * The pulse of voter `id` answered a pulse that this member's sent in this term. After TimeoutNow nothing
- * rests on answers of this term any more (SPEC R6.3).
+ * Records that voter `id` acknowledged a thread heartbeat that this member sent in the current term. After TimeoutNow
+ * has been sent, acknowledgments of this term are ignored (SPEC R6.3).
  */
 export function onPulseAck(core: Core, leadership: Leadership, id: string, sentMs: number): void {
   if (leadership.handOver?.told === true) return;
@@ -171,27 +174,27 @@ export function onPulseAck(core: Core, leadership: Leadership, id: string, sentM
   acknowledged(core, leadership, follower, sentMs);
 }
 
-/** Commits what a majority of the voters has on disk, if it is of this term. */
+/** Commits the highest entry that is durable on a majority of the voters, if it is from the current term. */
 export function commitByCounting(core: Core, leadership: Leadership): void {
   const { log, tally } = core;
   tally.clear();
   tally.add(core.durability.durableIndex);
   for (const follower of leadership.followers) if (follower.voter) tally.add(follower.match);
   const index = tally.reached();
-  // Terms do not fall along the log: from firstIndex on every entry is of this term.
+  // Terms never decrease along the log, so every entry from firstIndex on is from the current term.
   if (index < leadership.firstIndex || index <= log.commitIndex) return;
   core.log.commitTo(index);
   leadership.appendDue = true;
 }
 
-/** Sends each follower what it lacks, as far as its flow control allows. */
+/** Sends each follower its missing entries, as far as flow control allows. */
 export function replicate(core: Core, leadership: Leadership): void {
   if (!leadership.appendDue) return;
   leadership.appendDue = false;
   for (const follower of leadership.followers) replicateTo(core, follower);
 }
 
-/** The free space that a majority of the voters has at least, as they last said; who said nothing has room. */
+/** Returns the free disk space that a majority of the voters has at least. An unreported value counts as unlimited. */
 export function majorityFreeBytes(core: Core, leadership: Leadership): number {
   const { tally } = core;
   tally.clear();
@@ -200,7 +203,7 @@ export function majorityFreeBytes(core: Core, leadership: Leadership): number {
   return tally.reached();
 }
 
-/** True when `follower` is in touch and all that the leader has was sent to it. */
+/** Returns true if `follower` is reachable and has been sent the entire log. */
 export function isCaughtUp(core: Core, follower: Progress): boolean {
   return (
     follower.state === 'replicate' &&
@@ -230,7 +233,7 @@ function replicateTo(core: Core, follower: Progress): void {
     follower.sent(entries[entries.length - 1].index, bytes);
     sent = true;
   }
-  // With nothing else on its way, the commit index is worth a message of its own.
+  // If no entries are in flight, send the commit index in an empty append.
   const idle =
     follower.commitDue && follower.match === log.lastIndex && follower.toldCommit < log.commitIndex;
   if (!sent && (follower.nudge || idle)) sendAppend(core, follower, 0);
@@ -238,12 +241,12 @@ function replicateTo(core: Core, follower: Progress): void {
   follower.commitDue = false;
 }
 
-/** Offers the newest snapshot to who needs what the log lacks (§5.3). */
+/** Offers the newest snapshot to a follower that needs compacted entries (§5.3). */
 function offerSnapshot(core: Core, follower: Progress): void {
   const { snapshot: meta, log, id: from, term, nowMs: sentMs } = core;
   invariant(
     meta !== null && meta.index >= log.firstIndex - 1,
-    'what the log lacks is in a snapshot',
+    'a snapshot must cover all compacted entries',
   );
   follower.offered(meta.index, sentMs);
   core.durability.send({ type: 'offer', from, to: follower.id, term, meta, sentMs });
@@ -282,7 +285,7 @@ function contact(
   acknowledged(core, leadership, follower, message.sentMs);
 }
 
-/** `follower` promised no vote when it got what was sent at `sentMs`: if this leader can have sent that at all. */
+/** Records the follower's promise not to vote for the message sent at `sentMs`, if this leader could have sent it. */
 function acknowledged(
   core: Core,
   leadership: Leadership,
@@ -294,7 +297,7 @@ function acknowledged(
   if (follower.voter) renewLease(core, leadership);
 }
 
-/** The lease follows the present voters, so it is also told when they change. */
+/** Recomputes the lease from the current voters. It must also be called when the voters change. */
 function renewLease(core: Core, leadership: Leadership): void {
   const { tally } = core;
   tally.clear();
@@ -305,7 +308,7 @@ function renewLease(core: Core, leadership: Leadership): void {
   leadership.lease.renew(tally.reached());
 }
 
-/** The latest time by which a majority has been in touch. */
+/** Returns the latest time at or after which a majority of the voters has been in contact. */
 function majorityContactMs(core: Core, leadership: Leadership): number {
   const { tally } = core;
   tally.clear();

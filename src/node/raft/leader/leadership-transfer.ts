@@ -1,11 +1,11 @@
 /**
- * Hand-over: leadership passes to a chosen voter (dissertation §3.10).
+ * Implements leadership transfer to a chosen voter (dissertation §3.10).
  *
- *   1. From `startHandOver` on nothing is proposed.
- *   2. When the target has the whole log on disk it is told to stand at once. From then on this leader
- *      has no lease in its term: the target's vote requests pass all promises.
- *   3. If it is still leader an election timeout later, it stands itself, in the next term. That voids
- *      the message, should it come late: the target could only stand in a term that is taken.
+ *   1. After `startHandOver`, the leader accepts no proposals.
+ *   2. When the target has the entire log on disk, the leader sends it TimeoutNow. From then on the leader has no lease
+ *      in its term, because the target's vote requests bypass all promises not to vote.
+ *   3. If the leader is still the leader an election timeout later, it starts an election in the next term itself. This
+ *      invalidates a delayed TimeoutNow, because the target could then only campaign in a term that is taken.
  */
 import type { Core } from '#node/raft/core.ts';
 import { stand } from '#node/raft/election.ts';
@@ -13,8 +13,8 @@ import type { Leadership } from './leadership.ts';
 import type { TimeoutNow } from '#node/raft/message.ts';
 
 /**
- * Starts to hand over; false when `target` is no other voter, needs a snapshot first (which takes long, and nothing
- * is proposed meanwhile), or a hand-over is under way.
+ * Starts a leadership transfer. Returns false if a transfer is in progress, `target` is not another voter, it has lost
+ * its log, or it needs a snapshot first (which is slow, and would block proposals meanwhile).
  */
 export function startHandOver(core: Core, leadership: Leadership, target: string): boolean {
   if (leadership.handOver !== null) return false;
@@ -27,7 +27,7 @@ export function startHandOver(core: Core, leadership: Leadership, target: string
   return true;
 }
 
-/** Tells the target to stand once it has everything on disk. */
+/** Sends TimeoutNow to the target once it has the entire log on disk. */
 export function tellWhenCaughtUp(core: Core, leadership: Leadership): void {
   const { handOver } = leadership;
   if (handOver === null || handOver.told) return;
@@ -40,7 +40,7 @@ export function tellWhenCaughtUp(core: Core, leadership: Leadership): void {
   core.durability.send({ type: 'timeout-now', from, to: handOver.target, term });
 }
 
-/** Ends a hand-over that takes too long: by leading on, or by standing in the next term. */
+/** Ends a transfer that has timed out: continues as leader, or starts an election if TimeoutNow was sent. */
 export function tickHandOver(core: Core, leadership: Leadership): void {
   const { handOver } = leadership;
   if (handOver === null || core.nowMs < handOver.deadlineMs) return;
@@ -48,7 +48,7 @@ export function tickHandOver(core: Core, leadership: Leadership): void {
   else leadership.handOver = null;
 }
 
-/** The leader of this term hands over to this member. */
+/** Handles TimeoutNow, by which the leader of the current term transfers leadership to this member. */
 export function onTimeoutNow(core: Core, message: TimeoutNow): void {
   if (message.term !== core.term || core.role === 'leader') return;
   if (core.isVoter && core.freeToStand) stand(core, true);

@@ -1,15 +1,15 @@
 /**
- * Leadership: what a member keeps only while it leads one term: its followers' progress, its lease, a
- * hand-over under way. Gone, with all of it, when it steps down.
+ * The state that a member keeps only while it leads a term: the progress of its followers, its lease and any leadership
+ * transfer in progress. All of it is discarded when the member steps down.
  */
 import { Lease } from './lease.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import { Progress } from './progress.ts';
 
-/** A hand-over of leadership (dissertation §3.10). */
+/** A leadership transfer in progress (dissertation §3.10). */
 export interface HandOver {
   readonly target: string;
-  /** Before TimeoutNow was sent: when to give up and go on leading; after: when to stand again. */
+  /** Before TimeoutNow is sent, the time to abort the transfer. After that, the time to start a new election. */
   deadlineMs: number;
   /** TimeoutNow was sent: the target may be elected at any time. */
   told: boolean;
@@ -22,10 +22,10 @@ export class Leadership {
   readonly startedMs: number;
   /** Every other member, voters and learners. */
   followers: Progress[] = [];
-  /** When heartbeats were sent last. */
+  /** The time at which heartbeats were last sent. */
   heartbeatSentMs = -Infinity;
   handOver: HandOver | null = null;
-  /** Some follower may be sent an append. */
+  /** True if some follower may need an append. */
   appendDue = true;
 
   constructor(firstIndex: number, leaseMs: number, nowMs: number) {
@@ -34,13 +34,13 @@ export class Leadership {
     this.startedMs = nowMs;
   }
 
-  /** The follower `id`, or null when it is not in the present membership. */
+  /** Returns the follower `id`, or null if it is not in the current membership. */
   find(id: string): Progress | null {
     for (const follower of this.followers) if (follower.id === id) return follower;
     return null;
   }
 
-  /** Takes on a membership; newcomers are probed from `next` on. */
+  /** Updates the followers to match a membership. New members are probed from index `next`. */
   adopt(membership: Membership, self: string, next: number, nowMs: number): void {
     const followers: Progress[] = [];
     const { voters, learners } = membership;

@@ -1,4 +1,4 @@
-/** Lease, promise and hand-over (SPEC R6), one member at a time. */
+/** Tests leases, promises not to vote and leadership transfer (SPEC R6) on a single member. */
 import { expect, test } from 'vitest';
 import { Lease } from './lease.ts';
 import { NOTHING_SENT_MS } from '#node/raft/message.ts';
@@ -7,7 +7,7 @@ import { Solo, TIMEOUT_MS } from '#node/raft/testing/solo.ts';
 const LEASE_MS = 0.8 * TIMEOUT_MS;
 const ASK = { lastIndex: 9, lastTerm: 9 };
 
-/** A leader whose followers answered everything a moment ago. */
+/** Returns a leader whose followers have just acknowledged all entries. */
 function leader(voters = 'abc', learners = ''): Solo {
   const a = new Solo(voters, { learners });
   a.lead();
@@ -17,7 +17,7 @@ function leader(voters = 'abc', learners = ''): Solo {
   return a;
 }
 
-test('§6.4.1 a lease runs from the send time of the round that a majority answered', () => {
+test('§6.4.1 a lease starts at the send time of the round that a majority acknowledged', () => {
   const a = new Solo('abcde');
   a.lead();
   const sentMs = a.nowMs;
@@ -34,7 +34,7 @@ test('§6.4.1 a lease runs from the send time of the round that a majority answe
   expect(a.raft.leaseValid(sentMs + 10 + LEASE_MS)).toBe(false);
 });
 
-test('§6.4.1 an answered append counts like a heartbeat, also a refused one', () => {
+test('§6.4.1 an append reply renews the lease like a heartbeat reply, even if it is a rejection', () => {
   const a = new Solo();
   a.lead();
   const sentMs = a.nowMs;
@@ -45,14 +45,14 @@ test('§6.4.1 an answered append counts like a heartbeat, also a refused one', (
   expect(a.raft.leaseValid(sentMs + LEASE_MS)).toBe(false);
 });
 
-test('an answer to a leader of an earlier term, or to an earlier process, makes no lease', () => {
+test('a reply to a leader of an earlier term, or to an earlier process, grants no lease', () => {
   const a = new Solo();
   a.hear('heartbeat', 'b', { term: 2, commit: 0, commitTerm: 0, sentMs: 0 });
   a.take('heartbeat-reply');
   a.hear('heartbeat', 'c', { term: 1, commit: 0, commitTerm: 0, sentMs: 5 });
   const [{ term, sentMs }] = a.take('heartbeat-reply');
   expect([term, sentMs]).toEqual([2, NOTHING_SENT_MS]);
-  // c has come to lead term 2 by when it reads that, or it has started again and its clock with it
+  // When the reply arrives, c has become the leader of term 2, or has restarted with a new clock.
   const c = new Solo('abc', { term: 1 });
   c.lead();
   expect(c.raft.term).toBe(2);
@@ -67,7 +67,7 @@ test('an answer to a leader of an earlier term, or to an earlier process, makes 
   expect(c.raft.leaseValid(c.nowMs)).toBe(true);
 });
 
-test('a learner’s answer makes no lease, and a promoted one’s is needed', () => {
+test('the reply of a learner does not count for the lease, but is required after its promotion', () => {
   const a = leader('ab', 'c');
   a.pass(LEASE_MS);
   a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
@@ -83,7 +83,7 @@ test('a learner’s answer makes no lease, and a promoted one’s is needed', ()
   expect(b.raft.leaseValid(b.nowMs)).toBe(true);
 });
 
-test('a lease that was dropped comes back with a round that starts later', () => {
+test('a dropped lease is restored only by a round sent later', () => {
   const a = leader();
   a.raft.dropLease(a.nowMs);
   expect(a.raft.leaseValid(a.nowMs)).toBe(false);
@@ -100,7 +100,7 @@ test('a lease that was dropped comes back with a round that starts later', () =>
   expect(lease.valid(201)).toBe(false);
 });
 
-test('a member that answered a leader votes for nobody for an election timeout', () => {
+test('a member that acknowledged a leader grants no vote for an election timeout', () => {
   const a = new Solo();
   a.pass(TIMEOUT_MS - 5);
   a.hear('heartbeat', 'b', { term: 1, commit: 0, commitTerm: 0, sentMs: 0 });
@@ -116,7 +116,7 @@ test('a member that answered a leader votes for nobody for an election timeout',
   expect([a.raft.term, a.take('vote-reply')[0].granted]).toEqual([2, true]);
 });
 
-test('an append is promised on like a heartbeat', () => {
+test('an append causes the same promise not to vote as a heartbeat', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS;
   const nothing = { prevIndex: 5, prevTerm: 1, commit: 0, sentMs: 0, entries: [] };
@@ -125,7 +125,7 @@ test('an append is promised on like a heartbeat', () => {
   expect([a.raft.term, a.raft.leaderId]).toEqual([1, 'b']);
 });
 
-test('a member that has just started votes for nobody for an election timeout', () => {
+test('a member that has just started grants no vote for an election timeout', () => {
   const a = new Solo();
   a.nowMs += TIMEOUT_MS - 1;
   a.hear('pre-vote', 'b', { ...ASK, term: 1 });
@@ -134,7 +134,7 @@ test('a member that has just started votes for nobody for an election timeout', 
   expect([a.raft.term, a.take('pre-vote-reply')]).toEqual([0, []]);
 });
 
-test('§4.2.3 a removed member that asks for votes deposes no leader', () => {
+test('§4.2.3 a removed member that requests votes does not depose the leader', () => {
   const a = leader();
   a.hear('vote', 'z', { ...ASK, term: 99, handOver: false });
   a.hear('pre-vote', 'z', { ...ASK, term: 99 });
@@ -150,7 +150,7 @@ test('§4.2.3 a removed member that asks for votes deposes no leader', () => {
   expect([a.raft.role, a.raft.term]).toEqual(['leader', 1]);
 });
 
-test('§3.10 a target that has everything is told to stand at once; the lease ends there', () => {
+test('§3.10 an up-to-date target is sent TimeoutNow immediately, which ends the lease', () => {
   const a = leader();
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
   expect(a.raft.transferTo('z', a.nowMs)).toBe(false);
@@ -166,7 +166,7 @@ test('§3.10 a target that has everything is told to stand at once; the lease en
   expect(a.raft.leaseValid(a.nowMs), 'no lease in this term any more').toBe(false);
 });
 
-test('§3.10 a target that lacks entries is told once it has them on disk', () => {
+test('§3.10 a target that lacks entries is sent TimeoutNow once it has them on disk', () => {
   const a = leader();
   const index = a.propose();
   a.raft.transferTo('b', a.nowMs);
@@ -177,7 +177,7 @@ test('§3.10 a target that lacks entries is told once it has them on disk', () =
   expect(a.take('timeout-now')).toMatchObject([{ to: 'b' }]);
 });
 
-test('§3.10 a target that does not catch up in time is never told, and the leader leads on', () => {
+test('§3.10 the transfer is aborted and the leader continues if the target does not catch up in time', () => {
   const a = leader();
   a.propose();
   a.raft.transferTo('b', a.nowMs);
@@ -190,7 +190,7 @@ test('§3.10 a target that does not catch up in time is never told, and the lead
   expect(a.propose()).toBeGreaterThan(0);
 });
 
-test('§3.10 a leader whose target does not win in time stands in a higher term', () => {
+test('§3.10 a leader whose target does not win in time starts an election in a higher term', () => {
   const a = leader();
   a.raft.transferTo('b', a.nowMs);
   a.act();
@@ -206,7 +206,7 @@ test('§3.10 a leader whose target does not win in time stands in a higher term'
   ]);
 });
 
-test('§3.10 who is told to stand does so past all promises; told late, not at all', () => {
+test('§3.10 TimeoutNow starts an election that bypasses all promises, unless it is from an earlier term', () => {
   const a = new Solo();
   a.hear('heartbeat', 'b', { term: 3, commit: 0, commitTerm: 0, sentMs: 0 });
   a.hear('timeout-now', 'b', { term: 2 });
@@ -227,7 +227,7 @@ test('§3.10 who is told to stand does so past all promises; told late, not at a
   expect(b.raft.role).toBe('follower');
 });
 
-test('a leader steps down when it is told to, in its term', () => {
+test('stepDown makes a leader a follower in the same term', () => {
   const a = leader();
   a.raft.stepDown(a.nowMs);
   expect([a.raft.role, a.raft.term, a.raft.leaderId]).toEqual(['follower', 1, '']);

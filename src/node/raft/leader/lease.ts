@@ -1,27 +1,27 @@
 /**
- * Lease: how long a leader may answer without asking (dissertation §6.4.1).
+ * The leader lease: the period in which a leader can serve reads without contacting followers (dissertation §6.4.1).
  *
- * A member that acknowledges a heartbeat or append promises no vote for the shortest election timeout
- * from the moment it got it. That moment lies after the message's send time, so until
- * `sendTime + electionTimeout` the members that acknowledged, a majority, elect nobody; the lease ends
- * earlier, by `leaseFraction`, because their clocks may run faster than the leader's (SPEC R6).
+ * A member that acknowledges a heartbeat or append promises not to vote for the minimum election timeout, counted from
+ * when it received the message. That is after the send time, so once a majority has acknowledged, no other leader can
+ * be elected before `sendTime + electionTimeout`. The lease is shortened by the factor `leaseFraction`, because the
+ * followers' clocks may run faster than the leader's (SPEC R6).
  */
 export class Lease {
   readonly #lengthMs: number;
   /** The latest send time that a majority has acknowledged. */
   #fromMs = -Infinity;
-  /** Rounds sent at or before this time do not count: the clock was in doubt. */
+  /** Rounds sent at or before this time do not count, because the clock was unreliable. */
   #floorMs = -Infinity;
   #surrendered = false;
 
-  /** @param lengthMs the shortest election timeout times the lease fraction. */
+  /** @param lengthMs the minimum election timeout multiplied by the lease fraction. */
   constructor(lengthMs: number) {
     this.#lengthMs = lengthMs;
   }
 
   /**
-   * Sets the latest send time that a majority of the present voters has acknowledged: Infinity when
-   * this member alone is a majority. It may fall, when the membership changes.
+   * Sets the latest send time that a majority of the current voters has acknowledged, or Infinity if this member alone
+   * is a majority. The value may decrease when the membership changes.
    */
   renew(fromMs: number): void {
     this.#fromMs = fromMs;
@@ -32,12 +32,12 @@ export class Lease {
     this.#floorMs = Math.max(this.#floorMs, nowMs);
   }
 
-  /** Ends it for good: another member was told to stand. */
+  /** Ends the lease permanently, because another member was sent TimeoutNow. */
   surrender(): void {
     this.#surrendered = true;
   }
 
-  /** True while nobody else can have been elected. */
+  /** Returns true while no other member can have been elected. */
   valid(nowMs: number): boolean {
     return (
       !this.#surrendered && this.#fromMs > this.#floorMs && nowMs < this.#fromMs + this.#lengthMs

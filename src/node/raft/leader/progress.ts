@@ -1,15 +1,15 @@
 /**
- * Progress: what a leader knows of one other member's log, and what it may send to it. All changes to
- * it are the methods below.
+ * Tracks a leader's view of one follower's log, and the flow control for sending to it. Only the methods below change
+ * the replication state.
  *
- *   probe ──accepted──► replicate        probe: one append at a time, to find where the logs agree
- *     ▲                  │     ▲         replicate: entries stream ahead of their acknowledgements,
- *     └──────refused─────┘     │                    up to a number of bytes in flight
+ *   probe ──accepted──► replicate        probe: one append at a time, to find where the logs match
+ *     ▲                  │     ▲         replicate: entries are pipelined ahead of their acknowledgments,
+ *     └──────rejected────┘     │                    up to a limit of bytes in flight
  *                          accepted
- *   either ──`next` is not kept──► snapshot         the leader's log lacks what comes next: a file is offered
+ *   either ──`next` is compacted──► snapshot         snapshot: the leader offers a snapshot instead of entries
  *
- * Invariants: match < next; match never falls while the log is not lost; bytesInFlight is the sum over
- * the appends in flight; nothing is in flight but in replicate.
+ * Invariants: match < next; match never decreases unless the follower lost its log; bytesInFlight is the sum over the
+ * appends in flight; appends are counted as in flight only in the replicate state.
  */
 import { invariant } from '#base/invariant.ts';
 
@@ -17,34 +17,34 @@ export class Progress {
   readonly id: string;
   voter: boolean;
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
-  /** The highest index known to be on its disk as in the leader's log. */
+  /** The highest index up to which the follower's durable log is known to match the leader's. */
   match = 0;
   /** The next index to send. */
   next: number;
-  /** When it last answered in this term. */
+  /** The time of the follower's last reply in this term. */
   lastContactMs: number;
-  /** The latest send time that it has acknowledged. */
+  /** The latest send time that the follower has acknowledged. */
   ackedSentMs = -Infinity;
-  /** The latest send time that its pulse has acknowledged. */
+  /** The latest send time that the follower's heartbeat thread has acknowledged. */
   pulseSentMs = -Infinity;
-  /** Bytes that its disk has room for, as it last said; Infinity until then. */
+  /** The free disk space that the follower last reported, or Infinity before its first report. */
   freeBytes = Infinity;
-  /** The commit index that it was last told in an append or commit message. */
+  /** The commit index last sent to the follower in an append or commit message. */
   toldCommit = 0;
-  /** Until then clients read there: it is told at once what is committed. */
+  /** Until this time the follower serves reads, so it is sent each new commit index immediately. */
   readersUntilMs = -Infinity;
-  /** Not in replicate: an append, or an offer, is on its way; wait for the answer, or for a heartbeat's. */
+  /** In the probe and snapshot states: an append or offer is in flight. Wait for its reply or a heartbeat reply. */
   waiting = false;
-  /** In snapshot: the index of the file that was offered; else 0. */
+  /** In the snapshot state, the index of the offered snapshot. Otherwise 0. */
   offeredIndex = 0;
-  /** An empty append is due, to see whether what is in flight was lost. */
+  /** An empty append is due, to detect whether the appends in flight were lost. */
   nudge = false;
-  /** A tick has passed and no append told the commit index: it is due in a message of its own. */
+  /** No append has carried the commit index by this tick, so it is due in a separate message. */
   commitDue = false;
-  /** It refused what it had acknowledged before; it gets and counts for nothing in this term. */
+  /** The follower rejected entries that it had acknowledged. For this term it gets no entries and its match is 0. */
   lostLog = false;
   bytesInFlight = 0;
-  /** When `match` was learnt. */
+  /** The time at which `match` last increased. */
   #matchKnownMs = -Infinity;
   #offeredMs = -Infinity;
   /** Appends in flight: last index and bytes of each, from #inFlightHead on. */
@@ -58,36 +58,38 @@ export class Progress {
     this.lastContactMs = nowMs;
   }
 
-  /** It answered in this term. */
+  /** Records a reply in the current term. */
   contact(nowMs: number, freeBytes: number): void {
     this.lastContactMs = nowMs;
     this.freeBytes = freeBytes;
   }
 
-  /** It, or its pulse, acknowledged something that was sent in this term of leadership at `sentMs`. */
+  /**
+   * Records that the follower or its heartbeat thread acknowledged a message sent at `sentMs` in this leader's term.
+   */
   acked(sentMs: number): void {
     this.ackedSentMs = Math.max(this.ackedSentMs, sentMs);
     this.lastContactMs = Math.max(this.lastContactMs, sentMs);
   }
 
-  /** It lacks what the leader does not keep; a file that ends in `index` is offered to it. */
+  /** Records that the follower needs compacted entries and was offered the snapshot that ends at `index`. */
   offered(index: number, nowMs: number): void {
-    invariant(this.match < index, 'a file is offered to who needs it');
+    invariant(this.match < index, 'an offered snapshot must be ahead of the follower');
     this.#leave('snapshot', this.next);
     this.waiting = true;
     this.offeredIndex = index;
     this.#offeredMs = nowMs;
   }
 
-  /** Entries up to `lastIndex` were sent in replicate. */
+  /** Records that the entries up to `lastIndex` were sent in the replicate state. */
   sent(lastIndex: number, bytes: number): void {
-    invariant(this.state === 'replicate', 'a probe does not move next');
+    invariant(this.state === 'replicate', 'entries can be pipelined only in the replicate state');
     this.next = lastIndex + 1;
     this.bytesInFlight += bytes;
     this.#inFlight.push({ lastIndex, bytes });
   }
 
-  /** It has the leader's log up to `index` on disk. True when that is news. */
+  /** Records that the follower has the leader's log up to `index` on disk. Returns true if `match` increased. */
   accepted(index: number, nowMs: number): boolean {
     if (this.lostLog) return false;
     const news = index > this.match;
@@ -96,7 +98,7 @@ export class Progress {
       this.#matchKnownMs = nowMs;
     }
     if (this.state !== 'replicate') {
-      // Also an old answer: it shows that the logs agree up to match.
+      // Even a stale reply shows that the logs match up to `match`.
       this.#leave('replicate', this.match + 1);
     } else if (this.next <= this.match) {
       this.next = this.match + 1;
@@ -106,12 +108,12 @@ export class Progress {
   }
 
   /**
-   * It refused an append after `prevIndex` that was sent at `sentMs`; the logs can agree at `agree` at
-   * the highest. Answers that something overtook are ignored.
+   * Records that the follower rejected an append after `prevIndex` that was sent at `sentMs`. `agree` is the highest
+   * index at which the logs can match. Stale rejections are ignored.
    */
   refused(prevIndex: number, agree: number, sentMs: number): void {
     if (prevIndex <= this.match) {
-      // Sent after the acknowledgement of match had come, and refused all the same.
+      // The append was sent after `match` was acknowledged, so a rejection means that the follower lost entries.
       if (this.match > 0 && sentMs > this.#matchKnownMs) this.#lose();
       return;
     }
@@ -120,7 +122,7 @@ export class Progress {
     this.#leave('probe', Math.max(Math.min(prevIndex, agree + 1), this.match + 1));
   }
 
-  /** A heartbeat of `sentMs` was answered: an append or offer that is still unanswered may have been lost. */
+  /** Records a reply to the heartbeat of `sentMs`. An append or offer that has no reply yet may have been lost. */
   heartbeatAnswered(sentMs: number): void {
     if (this.state === 'probe') this.waiting = false;
     else if (this.state === 'snapshot') this.waiting = sentMs <= this.#offeredMs;
@@ -144,7 +146,7 @@ export class Progress {
     this.lostLog = true;
   }
 
-  /** Takes what `match` covers out of flight. */
+  /** Removes the appends that `match` covers from the in-flight list. */
   #release(): void {
     const flights = this.#inFlight;
     let head = this.#inFlightHead;

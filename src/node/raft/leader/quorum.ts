@@ -1,8 +1,8 @@
-/** Quorum: majority arithmetic, in fixed space because it runs for every acknowledgement. */
+/** Computes majority sizes and values. It allocates nothing, because it runs for every acknowledgment. */
 import { invariant } from '#base/invariant.ts';
 import { VOTERS_MAX } from '#node/raft/membership.ts';
 
-/** The smallest number of `voters` voters that any other such number of them overlaps. */
+/** Returns the size of a majority of `voters` voters, so that any two majorities overlap. */
 export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -17,7 +17,7 @@ export class Tally {
   }
 
   add(value: number): void {
-    invariant(this.#count < VOTERS_MAX, 'a group has at most VOTERS_MAX voters');
+    invariant(this.#count < VOTERS_MAX, 'a group must not have more than VOTERS_MAX voters');
     let at = this.#count++;
     for (; at > 0 && this.#values[at - 1] < value; at--) this.#values[at] = this.#values[at - 1];
     this.#values[at] = value;
@@ -25,7 +25,7 @@ export class Tally {
 
   /** The highest value v such that a majority of the added values is at least v. */
   reached(): number {
-    invariant(this.#count > 0, 'a group has voters');
+    invariant(this.#count > 0, 'a group must have at least one voter');
     return this.#values[majorityOf(this.#count) - 1];
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Test support: watches a simulated cluster from outside: the rules of rules.ts, and those that need to see what a
- * member hands out and which files it has.
+ * Checks the Raft invariants of a simulated cluster from outside. It applies the rules in rules.ts, plus the rules that
+ * need a member's Ready output and snapshot files.
  */
 import { invariant } from '#base/invariant.ts';
 import { ENTRY_CONFIG, type Entry } from '#node/raft/entry.ts';
@@ -15,16 +15,16 @@ import type { SimulatedDisk } from './simulated-disk.ts';
 /** The limit that cluster.ts sets, and one append that may go beyond it. */
 const IN_FLIGHT_BYTES_MAX = 1024 + 256;
 
-/** What the checker sees of a member. */
+/** The checker's view of a member. */
 export interface WatchedWhole extends Watched {
   readonly disk: SimulatedDisk;
 }
 
-/** What the checker remembers of one incarnation of a member. */
+/** The checker's records for one process of a member. */
 interface Seen {
   readonly raft: Raft;
   handedOut: number;
-  /** Each rise of its commit index, with its term then. */
+  /** Each increase of the commit index, with the member's term at that time. */
   readonly commits: { readonly index: number; readonly term: number }[];
 }
 
@@ -56,7 +56,7 @@ export class Checker {
     this.#seen.set(member.id, { raft, handedOut: snapshot?.index ?? 0, commits });
   }
 
-  /** A snapshot file gets its name on the disk of `member`, one that it `made` itself or another's (R13). */
+  /** Checks a snapshot that `member` publishes. `made` is true if it created the snapshot itself (R13). */
   published(member: WatchedWhole, meta: SnapshotMeta, made: boolean): void {
     const { index, term, configIndex } = meta;
     const covers = this.#rules.committed[index - 1] === term;
@@ -69,7 +69,7 @@ export class Checker {
     this.#membership(config, meta.membership);
   }
 
-  /** The log of `member` begins with, or goes on from, a snapshot in the place of its state machine. */
+  /** Checks that `member` installed a snapshot and that its log continues from it. */
   installed(member: WatchedWhole, raft: Raft, meta: SnapshotMeta): void {
     const seen = this.#look(member, raft);
     const { index, term } = meta;
@@ -79,13 +79,13 @@ export class Checker {
     seen.handedOut = index;
   }
 
-  /** A message leaves `member` (R7). */
+  /** Checks a message that `member` sends (R7). */
   leaving(member: WatchedWhole, message: Message): void {
     this.#rules.leaving(member, message);
     if (message.type === 'append') for (const entry of message.entries) this.#rules.identify(entry);
   }
 
-  /** `member` hands out something to do (R2 to R5). */
+  /** Checks a Ready of `member` (R2 to R5). */
   ready(member: WatchedWhole, raft: Raft, ready: Ready): void {
     for (const entry of ready.persist?.entries ?? []) this.#rules.identify(entry);
     const seen = this.#look(member, raft);
@@ -111,7 +111,7 @@ export class Checker {
     }
   }
 
-  /** After every step of anyone: elections, leases, and what a member may not take back. */
+  /** Runs after every step of any member. Checks elections, leases, and values that must not decrease. */
   step(): void {
     for (const member of this.#members()) {
       const { raft, disk, id } = member;
@@ -136,7 +136,7 @@ export class Checker {
     }
   }
 
-  /** The logs of all members, pairwise (R3), and what they say of membership. Slow: now and then. */
+  /** Compares the logs of all members pairwise (R3) and checks their memberships. Slow, so run it occasionally. */
   logs(): void {
     this.#held();
     this.#rules.compareLogs();
@@ -166,14 +166,14 @@ export class Checker {
     }
   }
 
-  /** The membership of a log is that of its newest config entry, wherever that went (R8, R13). */
+  /** Checks that a member's membership is that of its newest config entry, even a compacted one (R8, R13). */
   #config(raft: Raft): void {
     const { id, firstIndex, configIndex } = raft;
     let config: Entry | undefined;
     for (let index = raft.lastIndex; index > 0 && config === undefined; index--) {
       const term = index < firstIndex ? this.#rules.committed[index - 1] : raft.termAt(index);
       const entry = this.#rules.entryAt(index, term);
-      if (entry === undefined) return; // it has shown it to nobody yet
+      if (entry === undefined) return; // No Ready has exposed this entry yet.
       if (entry.kind === ENTRY_CONFIG) config = entry;
     }
     rule(configIndex === (config?.index ?? 0), 'R13 the newest config counts', () => [

@@ -1,7 +1,7 @@
 /**
- * Test support: a whole Raft group in one thread, from one seed: members with drifting clocks and crashing
- * processes, disks, pulses, and a network that loses, delays, doubles and reorders. Every call into a member is
- * followed by the checks of checker.ts.
+ * Simulates a Raft group in one thread, deterministically from a seed. It has members with drifting clocks and crashing
+ * processes, disks, heartbeat threads, and a network that loses, delays, duplicates and reorders messages. The checks
+ * of checker.ts run after every call into a member.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
@@ -16,7 +16,7 @@ import { SimulatedDisk } from './simulated-disk.ts';
 import { type PulseMessage, SimulatedPulse } from './simulated-heartbeat.ts';
 import { Snapshots } from './snapshots.ts';
 
-/** How badly the network and the disks behave; chances per message or unit. */
+/** The fault rates and delays of the network and the disks. Probabilities are per message or per write. */
 export interface Weather {
   loss: number;
   duplicate: number;
@@ -56,17 +56,17 @@ export class SimulatedMember implements WatchedWhole {
   readonly standDelayMs: number;
   readonly #schedule: Schedule;
   raft: Raft | null = null;
-  /** Null where cores alone answer leaders. */
+  /** Null if the member has no heartbeat thread. */
   pulse: SimulatedPulse | null = null;
-  /** What its state machine has applied. */
+  /** The last index that its state machine has applied. */
   appliedIndex = 0;
-  /** Counts starts: work planned for an earlier process is dropped. */
+  /** The number of starts. Work scheduled for an earlier process is dropped. */
   incarnation = 0;
-  /** True time until which the process does nothing. */
+  /** The simulation time until which the process is paused. */
   pausedUntilMs = 0;
-  /** True time until which its command thread does nothing; its pulse goes on. */
+  /** The simulation time until which the command thread is stalled. The heartbeat thread continues. */
   stalledUntilMs = 0;
-  /** True time at which the disk is done with all it has. */
+  /** The simulation time at which the disk completes all queued writes. */
   diskIdleAtMs = 0;
   clockRate = 1;
   clockOffsetMs = 0;
@@ -78,7 +78,7 @@ export class SimulatedMember implements WatchedWhole {
     this.#schedule = schedule;
   }
 
-  /** True time until which its command thread stands still, for either reason. */
+  /** The simulation time until which the command thread is paused or stalled. */
   get busyUntilMs(): number {
     return Math.max(this.pausedUntilMs, this.stalledUntilMs);
   }
@@ -99,17 +99,17 @@ export class Cluster {
   readonly members: SimulatedMember[] = [];
   readonly checker: Checker;
   readonly snapshots = new Snapshots(this);
-  /** Members have pulses. */
+  /** Whether members have heartbeat threads. */
   readonly pulses: boolean;
   weather: Weather = CALM;
-  /** "from>to" pairs that carry nothing. */
+  /** The "from>to" links that drop all messages. */
   readonly cut = new Set<string>();
-  /** Clients read everywhere, so that commit messages are sent. */
+  /** Whether all members serve reads, so that commit messages are sent. */
   readonly #readers: boolean;
-  /** The chance that a follower takes in what its pulse heard, at each of its turns. */
+  /** The probability that a follower reads its heartbeat thread's results before a call. */
   readonly #looks: number;
   readonly #pulseMs: number;
-  /** The chance that what a call wants done is done with that of later calls, at the latest of the next tick. */
+  /** The probability that a call's Ready is deferred and merged with later ones, at most until the next tick. */
   readonly #gathers: number;
   readonly #ids = new MemberIds();
   readonly #writer = new ByteWriter();
@@ -167,12 +167,12 @@ export class Cluster {
     member.disk.crash(this.random);
   }
 
-  /** Calls into a live member, acts on what it wants done, and checks every rule. */
+  /** Calls into a live member, processes its Ready and checks every rule. */
   call<T>(member: SimulatedMember, work: (raft: Raft, nowMs: number) => T): T | null {
     const { raft } = member;
     if (raft === null) return null;
     const nowMs = member.localMs();
-    // the command thread need not look at once; a follower's may be behind by much
+    // The command thread need not read the heartbeat results immediately. A follower may lag far behind.
     const looks = this.random.chance(raft.role === 'leader' ? 0.5 : this.#looks);
     if (looks) member.pulse?.tell(raft, nowMs);
     const result = work(raft, nowMs);
@@ -229,7 +229,7 @@ export class Cluster {
     this.#carry(message, (receiver) => this.#deliver(receiver, bytes));
   }
 
-  /** The network takes a message from one member to another, if it does, and maybe twice. */
+  /** Passes a message through the network, which may drop, delay or duplicate it. */
   #carry(
     { from, to }: { readonly from: string; readonly to: string },
     deliver: (receiver: SimulatedMember) => void,
@@ -241,7 +241,7 @@ export class Cluster {
     for (let copies = random.chance(weather.duplicate) ? 2 : 1; copies > 0; copies--) {
       const late = random.chance(weather.late);
       const delayMs = (random.below(1001) / 1000) * (late ? weather.lateMs : weather.delayMs);
-      // Whoever runs there when it comes gets it.
+      // The message goes to whichever process runs on that member when it arrives.
       this.schedule.after(delayMs, () => deliver(receiver));
     }
   }
@@ -283,7 +283,7 @@ export class Cluster {
     return pulse;
   }
 
-  /** Someone's pulse comes without delay, while the command thread of `member` judges a vote. */
+  /** Delivers a leader's thread heartbeat immediately, while the command thread of `member` evaluates a vote. */
   #hearPulse(member: SimulatedMember, pulse: SimulatedPulse): void {
     for (const other of this.members) {
       const { id, raft, pausedUntilMs } = other;
@@ -295,7 +295,7 @@ export class Cluster {
 
   #sendPulse(message: PulseMessage): void {
     this.#carry(message, (receiver) => {
-      // what comes while the process is paused is there when it goes on
+      // A message that arrives while the process is paused is delivered when it resumes.
       this.plan(receiver, 0, () => receiver.pulse?.receive(message), 'pulse');
       const longestMs = this.random.chance(0.5) ? 4 : 60;
       for (let steps = 0; steps < 2; steps++) {
@@ -305,7 +305,7 @@ export class Cluster {
     });
   }
 
-  /** Work of a thread of the member's present process; it waits while that stands still and dies with it. */
+  /** Schedules work on a thread of the member's process. It waits while the thread is blocked; a crash drops it. */
   plan(
     member: SimulatedMember,
     delayMs: number,

@@ -1,11 +1,11 @@
-/** Test support: what goes wrong in a simulated cluster, and what its operators do meanwhile. */
+/** Injects faults, proposals and administrative operations into a simulated Raft cluster. */
 import { utf8 } from '#base/bytes.ts';
 import type { MembershipChange } from '#node/raft/membership.ts';
 import type { Cluster, SimulatedMember, Weather } from './cluster.ts';
 
 const VOTERS_WANTED_MAX = 5;
 
-/** How often things were done, to see that a run reached them. */
+/** Counts of each action, used to check that a run covered them. */
 export interface Deeds {
   proposals: number;
   crashes: number;
@@ -35,16 +35,16 @@ export class Nemesis {
   #paceMs = 0;
   /** The chance of a long wait between two proposals. */
   #quiet = 0;
-  /** Nothing but stalls and what pulses make of them. */
+  /** Whether to inject only leader stalls, which exercise the heartbeat threads. */
   #gasping = false;
-  /** The longest wait between two snapshots of anyone; 0: none are taken. */
+  /** The longest interval between two snapshot actions. 0 disables snapshots. */
   #snapshotMs = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** Forms a group of 1 to 5 voters in some weather, and starts to disturb it. */
+  /** Forms a group of 1 to 5 voters with random fault rates, and starts injecting faults. */
   begin({ gasping = false } = {}): void {
     const { random } = this.#cluster;
     this.#gasping = gasping;
@@ -62,7 +62,7 @@ export class Nemesis {
     if (this.#snapshotMs > 0) this.#snapshotOn();
   }
 
-  /** Stops disturbing and mends everything. */
+  /** Stops injecting faults and repairs all of them. */
   end(calm: Weather): void {
     const { cut, members } = this.#cluster;
     this.#active = false;
@@ -92,7 +92,7 @@ export class Nemesis {
 
   #proposeOn(): void {
     const { random, schedule, members } = this.#cluster;
-    // Now and then nobody writes for a while: only then can a member that is cut off win.
+    // Pause writes occasionally. Only then can a partitioned member win an election.
     const quiet = random.chance(this.#quiet);
     schedule.after(1 + random.below(quiet ? 1200 : 30), () => {
       if (!this.#active) return;
@@ -181,7 +181,7 @@ export class Nemesis {
     member.pausedUntilMs = schedule.nowMs + 50 + random.below(900);
   }
 
-  /** The command thread alone stands still, now and then for longer than its pulse may go on. */
+  /** Stalls only the command thread, sometimes for longer than thread heartbeats continue. */
   #stall(member: SimulatedMember): void {
     const { random, schedule, pulses } = this.#cluster;
     if (!pulses) return;
@@ -189,15 +189,15 @@ export class Nemesis {
     member.stalledUntilMs = schedule.nowMs + 50 + random.below(random.chance(0.3) ? 1500 : 500);
   }
 
-  /** Many at once: pulses alone hold the group together. */
+  /** Stalls many members at once, so that only the heartbeat threads keep the group together. */
   #stallMost(): void {
     const { random, members } = this.#cluster;
     for (const member of members) if (random.chance(0.5)) this.#stall(member);
   }
 
   /**
-   * A leader's command thread stands still and nobody hears of it for about an election timeout; then its pulses are
-   * back among the votes of those who have begun to stand.
+   * Stalls a leader's command thread and isolates it for about an election timeout. Its thread heartbeats then resume
+   * and race with the elections that have started.
    */
   #gasp(): void {
     const { random, schedule, cut, members, pulses } = this.#cluster;
@@ -244,7 +244,7 @@ export class Nemesis {
     if (random.chance(0.5)) cut.add(`${member.id}>${leader.id}`);
   }
 
-  /** While one member is out of the leader's reach and about to stand, the others forget promises. */
+  /** Cuts one member off from the leader. As its election nears, restarts the others, which lose their promises. */
   #forget(): void {
     const { random, schedule, members } = this.#cluster;
     const leader = this.#liveLeader();
@@ -271,7 +271,7 @@ export class Nemesis {
     }
   }
 
-  /** Sometimes the target does not hear of it until much later. */
+  /** Starts a leadership transfer. Sometimes the target receives TimeoutNow much later. */
   #handOver(): void {
     const { random } = this.#cluster;
     const leader = this.#liveLeader();
@@ -317,7 +317,7 @@ export class Nemesis {
     return { kind: 'remove', id: all[random.below(all.length)] };
   }
 
-  /** Small things: a doubtful clock, a stalled disk, a resignation. */
+  /** Injects a minor fault: an unreliable clock, a step-down or a stalled disk. */
   #doubt(member: SimulatedMember): void {
     const { random } = this.#cluster;
     const leader = this.#leaderOr(member);

@@ -1,6 +1,6 @@
 /**
- * Test support: the rules of SPEC.md that any simulation can look at from outside, with true time, a view of every disk
- * and every message. It keeps its own books and trusts no member; a broken rule ends the run.
+ * Checks the rules of SPEC.md that any simulation can verify from outside, using true time and a view of every disk and
+ * message. It keeps its own records and trusts no member. A violation ends the run.
  */
 import { equalBytes } from '#base/bytes.ts';
 import type { Entry } from '#node/raft/entry.ts';
@@ -9,13 +9,13 @@ import type { Message } from '#node/raft/message.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Raft } from '#node/raft/raft.ts';
 
-/** What is seen of a member. */
+/** The observable state of a member. */
 export interface Watched {
   readonly id: string;
   readonly disk: WatchedDisk;
-  /** Null while it does not run. */
+  /** Null while the member is not running. */
   readonly raft: Raft | null;
-  /** It leads, and holds the lease by a clock that is to be trusted. */
+  /** The member is the leader and holds the lease according to a reliable clock. */
   readonly leased: boolean;
 }
 
@@ -37,7 +37,7 @@ export function rule(holds: boolean, name: string, what: () => unknown): asserts
   if (!holds) throw new RuleBrokenError(`${name}: ${JSON.stringify(what())}`);
 }
 
-/** What is remembered of one life of a member. */
+/** The records for one process of a member. */
 interface Seen {
   readonly raft: Raft;
   term: number;
@@ -66,12 +66,12 @@ export class RaftRules {
     this.#members = members;
   }
 
-  /** What anyone wrote at `index` in `term`. */
+  /** Returns the entry that any member wrote at `index` in `term`. */
   entryAt(index: number, term: number): Entry | undefined {
     return this.#entries[index]?.find((entry) => entry.term === term);
   }
 
-  /** A message leaves `member` (R7). */
+  /** Checks a message that `member` sends (R7). */
   leaving({ disk, raft }: Watched, message: Message): void {
     const { term } = message;
     const { term: diskTerm, vote } = disk.hardState;
@@ -86,7 +86,7 @@ export class RaftRules {
     }
     if (message.type === 'append-reply' && message.accepted && raft?.term === term) {
       const { index } = message;
-      // what a snapshot covers was dropped from either
+      // Entries that a snapshot covers may be compacted in memory or on disk.
       const same =
         index < raft.firstIndex - 1
           ? index <= disk.lastIndex
@@ -95,7 +95,7 @@ export class RaftRules {
     }
   }
 
-  /** Somebody has `entry` (R3). */
+  /** Records an entry and checks that its index and term identify it uniquely (R3). */
   identify(entry: Entry): void {
     const same = (this.#entries[entry.index] ??= []);
     const known = same.find(({ term }) => term === entry.term);
@@ -110,7 +110,7 @@ export class RaftRules {
     rule(equal, 'R3 index and term name one entry', () => [entry.index, entry.term]);
   }
 
-  /** Something ran on `member`: what it may not take back, elections, commits, leases. */
+  /** Checks `member` after it has run: values that must not decrease, elections, commits and leases. */
   look(member: Watched, raft: Raft): void {
     const { id } = member;
     let seen = this.#seen.get(id);
@@ -126,7 +126,7 @@ export class RaftRules {
     if (raft.role === 'leader') this.#leases(member, raft);
   }
 
-  /** The logs of all that run, pairwise (R3). Slow: now and then. */
+  /** Compares the logs of all running members pairwise (R3). Slow, so run it occasionally. */
   compareLogs(): void {
     const rafts = this.#members().flatMap(({ raft }) => (raft === null ? [] : [raft]));
     for (const a of rafts) {
@@ -206,7 +206,7 @@ export class RaftRules {
   #knowsAllBefore(raft: Raft): void {
     const { term } = raft;
     for (let index = firstKnown(raft); index <= this.committed.length; index++) {
-      // a late winner of an old term need not know what newer terms committed
+      // A late winner of an old term need not have the entries that newer terms committed.
       if (this.#committedIn[index - 1] >= term) return;
       const same = index <= raft.lastIndex && raft.termAt(index) === this.committed[index - 1];
       rule(same, 'R4 a leader has all that was committed before its term', () => [
@@ -217,7 +217,7 @@ export class RaftRules {
     }
   }
 
-  /** R6, also for members that are not the one that just ran. */
+  /** Checks R6 against all leaders, not only for the member that just ran. */
   #leases(member: Watched, raft: Raft): void {
     for (const other of this.#members()) {
       const theirs = other.raft;
@@ -228,7 +228,7 @@ export class RaftRules {
   }
 }
 
-/** `entry` with a payload that lasts: that of what Raft gives out does not. */
+/** Returns `entry` with a copy of its payload, because Raft reuses payload memory. */
 export function kept(entry: Entry): Entry {
   return { ...entry, payload: entry.payload.slice() };
 }

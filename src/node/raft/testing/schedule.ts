@@ -1,4 +1,4 @@
-/** Test support: things to do in the order of their time; equal times in the order they were planned. */
+/** An event queue for simulations. Events run in time order, and in insertion order for equal times. */
 interface Plan {
   readonly atMs: number;
   readonly order: number;
@@ -10,7 +10,7 @@ export class Schedule {
   #order = 0;
   nowMs = 0;
 
-  /** Plans `run` for `delayMs` from now. */
+  /** Schedules `run` for `delayMs` from now. */
   after(delayMs: number, run: () => void): void {
     const heap = this.#heap;
     const plan = { atMs: this.nowMs + Math.max(0, delayMs), order: this.#order++, run };
@@ -24,7 +24,7 @@ export class Schedule {
     heap[at] = plan;
   }
 
-  /** Does everything that is due within the next `durationMs`. */
+  /** Runs all events that are due within the next `durationMs`. */
   run(durationMs: number): void {
     const endMs = this.nowMs + durationMs;
     while (this.#heap.length > 0 && this.#heap[0].atMs <= endMs) {

@@ -1,7 +1,7 @@
 /**
- * Test support: a disk that writes units in order, forgets what was not synced when its member crashes
- * (leaving any part of the unit it was at), and never lies otherwise. Beside the log it has the member's
- * snapshot files, which get their names at once and for good, in no order with the log.
+ * A simulated disk for Raft tests. It completes writes in order. A crash loses unsynced writes, and may leave any
+ * prefix of the write in progress. It has no other faults. It also holds the member's snapshot files, which are
+ * published immediately and durably, with no ordering relative to log writes.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
@@ -46,7 +46,7 @@ export class SimulatedDisk implements LogReader {
     this.#writing.push(unit);
   }
 
-  /** Finishes the oldest unit; returns its seq. */
+  /** Completes the oldest write and returns its seq. */
   sync(): number {
     const unit = this.#writing.shift();
     invariant(unit !== undefined, 'there is a unit to sync');
@@ -57,7 +57,7 @@ export class SimulatedDisk implements LogReader {
     return unit.seq;
   }
 
-  /** The process dies: of the unit under way some part is there (none without `random`), no later one. */
+  /** Simulates a crash. A prefix of the write in progress survives (none without `random`); later writes are lost. */
   crash(random: Prng | null): void {
     const unit = this.#writing[0];
     this.#writing.length = 0;
@@ -90,14 +90,14 @@ export class SimulatedDisk implements LogReader {
     return out;
   }
 
-  /** The file is durable under its name. */
+  /** Publishes a snapshot durably. */
   publish(meta: SnapshotMeta): void {
     invariant(meta.index > (this.newest?.index ?? 0), 'a file is newer than the last');
     this.files.push(meta);
     if (this.files.length > 2) this.files.shift();
   }
 
-  /** Entries up to `index` go, as far as they are here. */
+  /** Drops the entries up to `index` that are on this disk. */
   drop(index: number): void {
     const last = Math.min(index, this.lastIndex);
     if (last <= this.base.index) return;
@@ -106,7 +106,7 @@ export class SimulatedDisk implements LogReader {
     this.base = { index: last, term };
   }
 
-  /** What a process finds; a log that does not go on from the newest file restarts after it. */
+  /** Returns the state at startup. A log that does not continue from the newest snapshot restarts after it. */
   recover(membership: Membership): Recovered {
     const snapshot = this.newest;
     if (snapshot !== null && !logGoesOn(this.#outline(), snapshot)) this.#restart(snapshot);

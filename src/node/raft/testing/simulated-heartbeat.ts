@@ -1,13 +1,13 @@
 /**
- * Test support: the pulse thread of a member and the cell that it shares with the command thread. It
- * answers leaders, and leads, while the command thread is stalled. Its steps fall between any two of the
- * command thread's, also within a judgement on a vote.
+ * Simulates a member's heartbeat thread and the memory that it shares with the command thread. It sends and
+ * acknowledges heartbeats while the command thread is stalled. Its steps can interleave with any steps of the command
+ * thread, even during the evaluation of a vote.
  */
 import type { Prng } from '#base/prng.ts';
 import type { VotePort } from '#node/raft/options.ts';
 import type { Raft } from '#node/raft/raft.ts';
 
-/** "I lead `term`", from thread to thread, or the answer to it. */
+/** A heartbeat between heartbeat threads, or its acknowledgment. */
 export interface PulseMessage {
   readonly answer: boolean;
   readonly from: string;
@@ -17,7 +17,7 @@ export interface PulseMessage {
   readonly sentMs: number;
 }
 
-/** A leader whose command thread has not turned for so long sends no pulses. */
+/** A leader sends no thread heartbeats once its command thread has not run for this long. */
 const STALL_MAX_MS = 1000;
 
 export class SimulatedPulse implements VotePort {
@@ -27,18 +27,18 @@ export class SimulatedPulse implements VotePort {
   readonly #send: (message: PulseMessage) => void;
   readonly #promiseMs: number;
   readonly #hear: () => void;
-  // the cell: written by the command thread
+  // Shared memory written by the command thread.
   #term = 0;
   #leads = false;
   #turnMs = 0;
-  // and by the pulse
+  // Shared memory written by the heartbeat thread.
   #promisedUntilMs = -Infinity;
   #heard = { term: 0, atMs: -Infinity };
   #acks = new Map<string, { term: number; sentMs: number }>();
-  /** Pulses that came; of those begun the promise is given. */
+  /** Received heartbeats. `begunMs` is set once the promise has been stored. */
   readonly #inbox: { readonly message: PulseMessage; begunMs: number | null }[] = [];
 
-  /** @param hear a pulse may come at this moment. */
+  /** @param hear called at points where a heartbeat may arrive. */
   constructor(
     id: string,
     promiseMs: number,
@@ -55,14 +55,14 @@ export class SimulatedPulse implements VotePort {
     this.#hear = hear;
   }
 
-  /** The command thread has turned. */
+  /** Publishes the term and role after the command thread has run. */
   publish(raft: Raft): void {
     this.#term = raft.term;
     this.#leads = raft.role === 'leader';
     this.#turnMs = this.#localMs();
   }
 
-  /** The command thread takes in what the pulse knows. */
+  /** Passes the heartbeat thread's results to the Raft core. */
   tell(raft: Raft, nowMs: number): void {
     raft.heardPulse(this.#heard.term, this.#heard.atMs, nowMs);
     for (const [id, { term, sentMs }] of this.#acks) {
@@ -79,7 +79,7 @@ export class SimulatedPulse implements VotePort {
     return promisedUntilMs;
   }
 
-  /** It is time for pulses to `ids`, if this member leads. */
+  /** Sends heartbeats to `ids` if this member is the leader. */
   beat(ids: readonly string[]): void {
     for (const to of ids) {
       const message = this.messageTo(to);
@@ -87,7 +87,7 @@ export class SimulatedPulse implements VotePort {
     }
   }
 
-  /** The pulse that it would send now. */
+  /** Returns the heartbeat that this member would send now. */
   messageTo(to: string): PulseMessage | null {
     const sentMs = this.#localMs();
     if (to === this.#id || !this.#leads || sentMs - this.#turnMs > STALL_MAX_MS) return null;
@@ -106,7 +106,7 @@ export class SimulatedPulse implements VotePort {
     this.#acks.set(from, { term, sentMs });
   }
 
-  /** One step with any of the pulses that came: the promise, or a second look at the term and the answer. */
+  /** Performs one step for a received heartbeat: stores the promise, or rechecks the term and acknowledges. */
   work(): void {
     const { length } = this.#inbox;
     if (length === 0) return;

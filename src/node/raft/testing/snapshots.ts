@@ -1,18 +1,18 @@
 /**
- * Test support: what the owner of each member does about snapshots: takes them of what is applied, drops log, fetches
- * files that are offered and hands them to Raft, in as many steps as a crash or a stall can fall between.
+ * Simulates the snapshot handling of Raft's caller. It takes snapshots of the applied state, compacts the log, fetches
+ * offered snapshots and installs them. Each operation has separate steps, so that a crash or stall can interrupt it.
  */
 import { invariant } from '#base/invariant.ts';
 import type { SnapshotMeta, SnapshotOffer } from '#node/raft/snapshot.ts';
 import type { Cluster, SimulatedMember } from './cluster.ts';
 
-/** What a process knows of its files. */
+/** The snapshot state of one process. */
 interface Known {
-  /** The incarnation that knows it. */
+  /** The incarnation to which this state belongs. */
   readonly incarnation: number;
-  /** The newest that Raft was told of; 0: none. */
+  /** The index of the newest snapshot reported to Raft, or 0. */
   told: number;
-  /** The file that is being fetched; 0: none. */
+  /** The index of the snapshot being fetched, or 0. */
   fetching: number;
 }
 
@@ -34,7 +34,7 @@ export class Snapshots {
     this.#known.set(member, { incarnation: member.incarnation, told, fetching: 0 });
   }
 
-  /** Takes a snapshot of what is applied now; the file gets its name some time later. */
+  /** Takes a snapshot of the applied state, and publishes it some time later. */
   take(member: SimulatedMember): void {
     const { raft, appliedIndex: index } = member;
     if (raft === null || index <= (member.disk.newest?.index ?? 0)) return;
@@ -42,7 +42,7 @@ export class Snapshots {
     this.#cluster.plan(member, this.#cluster.random.below(200), () => this.#publish(member, meta));
   }
 
-  /** Drops some of the log that a snapshot covers, now and then all of that. */
+  /** Compacts part, or sometimes all, of the log that a snapshot covers. */
   compact(member: SimulatedMember): void {
     const { random } = this.#cluster;
     const { told } = this.#knownOf(member);
@@ -52,13 +52,13 @@ export class Snapshots {
       this.compactions++;
       raft.compact(index);
       const last = raft.firstIndex - 1;
-      // the disk may take its time
+      // The disk may drop the entries much later.
       const delayMs = random.below(random.chance(0.5) ? 1 : 500);
       this.#cluster.plan(member, delayMs, () => member.disk.drop(last));
     });
   }
 
-  /** The leader offers a file. */
+  /** Fetches a snapshot that the leader offers. */
   fetch(member: SimulatedMember, offer: SnapshotOffer): void {
     const { random, members, cut } = this.#cluster;
     const known = this.#knownOf(member);
@@ -78,7 +78,7 @@ export class Snapshots {
     });
   }
 
-  /** Another member's file comes unasked: also to who has the entries and does not know that they are committed. */
+  /** Installs another member's snapshot unrequested, possibly on a member that has its entries uncommitted. */
   give(member: SimulatedMember): void {
     const { random, members } = this.#cluster;
     const { disk: from } = members[random.below(members.length)];

@@ -1,4 +1,4 @@
-/** Test support: one member, talked to by hand. Its peers are whatever messages a test makes up. */
+/** A test harness for a single Raft member. The test plays the peers by constructing their messages. */
 import { Prng } from '#base/prng.ts';
 import type { Entry } from '#node/raft/entry.ts';
 import type { Membership } from '#node/raft/membership.ts';
@@ -14,7 +14,7 @@ export const TIMEOUT_MS = 100;
 
 type Kind = Message['type'];
 type Of<K extends Kind> = Extract<Message, { type: K }>;
-/** What a test says of a message; its disk has room for FREE_BYTES where nothing is said. */
+/** The message fields that a test supplies. `freeBytes` defaults to FREE_BYTES. */
 type Said<K extends Kind> = Omit<Of<K>, 'type' | 'from' | 'to' | 'term' | 'freeBytes'> & {
   term?: number;
   freeBytes?: number;
@@ -56,7 +56,7 @@ export class Solo {
     this.raft = this.#start();
   }
 
-  /** Crashes and comes back with what was synced. */
+  /** Crashes the member and restarts it from the synced state. */
   restart(): void {
     this.#unsynced = 0;
     this.disk.crash(null);
@@ -73,7 +73,7 @@ export class Solo {
     }
   }
 
-  /** A message from `from`, by default of the present term. */
+  /** Delivers a message from `from`, by default in the current term. */
   hear<K extends Kind>(type: K, from: string, fields: Said<K>): void {
     const reply = type === 'append-reply' || type === 'heartbeat-reply';
     const free = reply ? { freeBytes: FREE_BYTES } : {};
@@ -88,26 +88,26 @@ export class Solo {
     return index;
   }
 
-  /** The disk finishes everything. */
+  /** Completes all pending writes. */
   sync(): void {
     while (this.#unsynced > 0) this.syncOne();
   }
 
-  /** The disk finishes the oldest unit. */
+  /** Completes the oldest pending write. */
   syncOne(): void {
     this.#unsynced--;
     this.raft.persisted(this.disk.sync(), this.nowMs);
     this.#act();
   }
 
-  /** What was sent of one type since the last call; everything else sent is forgotten. */
+  /** Returns the messages of one type sent since the last call, and discards all others. */
   take<K extends Kind>(type: K): Of<K>[] {
     const taken = this.#sent.filter((message): message is Of<K> => message.type === type);
     this.#sent = [];
     return taken;
   }
 
-  /** Acts on what the member wants done; needed only after calls that bypass this class. */
+  /** Processes the member's Ready. Needed only after calls that bypass this class. */
   act(): void {
     this.#act();
   }
@@ -135,7 +135,7 @@ export class Solo {
     return meta;
   }
 
-  /** A file that was fetched is durable. */
+  /** Publishes and installs a fetched snapshot. */
   install(meta: SnapshotMeta): boolean {
     if (meta.index > (this.disk.newest?.index ?? 0)) this.disk.publish(meta);
     const installed = this.raft.install(meta, this.nowMs);
@@ -181,7 +181,7 @@ export class Solo {
   }
 }
 
-/** A snapshot of a group of voters a, b and c, if nothing else is said. */
+/** Returns snapshot metadata, by default for the voters a, b and c. */
 export function metaOf(
   index: number,
   term: number,
