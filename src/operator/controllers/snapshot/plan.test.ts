@@ -273,7 +273,7 @@ test('an RDB file is exported on request, after verification', () => {
 test('the status lists data that an RDB file cannot represent', () => {
   const leftOut = ['when fields of 2 hashes expire'];
   const result = { type: 'exported', object: 'a.rdb', sizeBytes: 9, leftOut } as const;
-  const input = {
+  const input: Input = {
     spec: { rdb: true },
     status: complete(),
     courier: { state: 'done', result },

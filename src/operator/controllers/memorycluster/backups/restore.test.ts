@@ -46,7 +46,12 @@ function waiting(
     const seed = content === null ? null : { ...content, voters: beside(observed, name) };
     return [name, changed(observed, name, { seed })];
   });
-  const restore = { origin: ORIGIN, problem: '', courier, hasCourier: courier !== NOBODY };
+  const restore: RestoreFacts = {
+    origin: ORIGIN,
+    problem: '',
+    courier,
+    hasCourier: courier !== NOBODY,
+  };
   return { ...observed, members: new Map(members), restore };
 }
 
@@ -183,7 +188,7 @@ test('a member whose image cannot load an initial snapshot is named in the statu
 
 test('nothing is created while the Snapshot is incomplete', () => {
   const problem = 'Snapshot monday is not complete';
-  const restore = { origin: null, problem, courier: NOBODY, hasCourier: false };
+  const restore: RestoreFacts = { origin: null, problem, courier: NOBODY, hasCourier: false };
   const planned = plan({ ...created({ spec: SPEC }), restore }, NOW);
   expect(planned.actions).toEqual([]);
   expect(condition(planned, 'Accepted')).toBe(`False SnapshotNotReady: snapshotName: ${problem}`);
@@ -198,7 +203,12 @@ test('a cluster that has served and lost all data is formed empty, not restored 
 
 test('a restored cluster no longer needs its Snapshot and keeps status.restore', () => {
   const observed = serving({ spec: SPEC });
-  const restore = { origin: null, problem: 'there is none', courier: NOBODY, hasCourier: true };
+  const restore: RestoreFacts = {
+    origin: null,
+    problem: 'there is none',
+    courier: NOBODY,
+    hasCourier: true,
+  };
   const previous = { ...plan(observed, NOW).status, restore: { place: 'p', manifest: 'm' } };
   const planned = plan({ ...observed, restore, previous }, NOW);
   expect(news(planned)).toEqual(['dismiss-courier']);

@@ -269,7 +269,7 @@ test('deletion does not wait for a final Snapshot if the cluster has no data or 
   expect(plan(deleted(running({ spec: LAST })), DAY).finalizers).toEqual([]);
   const message = 'snapshots "goodbye" is forbidden: namespace app is being terminated';
   const refused = { reason: 'Refused', object: 'Snapshot/goodbye', message } as const;
-  const going = { ...deleted(serving({ spec: LAST })), obstacles: [refused] };
+  const going: Observed = { ...deleted(serving({ spec: LAST })), obstacles: [refused] };
   expect(plan(going, DAY).finalizers).toEqual([]);
   const begun = goodbye('pending', { reason: 'Refused', message });
   expect(plan(deleted(serving({ spec: LAST }), [begun]), DAY).finalizers).toEqual([]);
