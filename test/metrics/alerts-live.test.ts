@@ -1,4 +1,6 @@
-/** The alerts over a cluster of real processes: nothing while it works, and what is wrong once members are stopped. */
+/**
+ * Tests the alerts against a real cluster: none fires while it is healthy, and the right ones fire when members stop.
+ */
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
 import { ruleGroups } from '#monitoring/alerts/render.ts';
@@ -13,7 +15,7 @@ const manifest = {
 };
 const cluster = clusterForTests(JSON.stringify(manifest));
 
-/** Those about members, as the chart has them where no operator is scraped; after seconds rather than minutes. */
+/** The member alerts, which the chart installs even if the operator is not scraped, with `for` shortened to seconds. */
 const [{ name, rules }] = ruleGroups().groups;
 const soon = { groups: [{ name, rules: rules.map((rule) => ({ ...rule, for: '2s' })) }] };
 
@@ -27,10 +29,10 @@ const prometheus = prometheusForTests({
   ruleFiles: [JSON.stringify(soon)],
 });
 
-test('nothing fires under load; a member that is missing, and a shard that stops, are told until they are back', async () => {
+test('no alert fires under load, and alerts for a missing member and a stopped shard fire until they recover', async () => {
   const firing = (alert: string): string =>
     `ALERTS{alertname="${alert}",alertstate="firing",memorycluster="watched",shard="0001"}`;
-  // whoever is primary
+  // A cluster client, which follows the current primary.
   const client = new Cluster([...cluster.endpoints]);
   client.on('error', () => undefined);
   await prometheus.eventually('holdfast_voters_in_touch == 3', 1);
@@ -45,7 +47,7 @@ test('nothing fires under load; a member that is missing, and a shard that stops
     `sum(holdfast_commands_by_access_total{access="write"}) >= ${rise}`,
     1,
   );
-  // at no time since the start; a busy machine may leave a shard without a primary for a moment
+  // No alert has fired since the start. Pending alerts are allowed: a busy machine can briefly lose a primary.
   const fired = 'last_over_time(ALERTS{alertstate="firing"}[10m])';
   expect(await prometheus.query(fired)).toEqual([]);
 

@@ -1,7 +1,7 @@
 /**
- * Every alert by promtool, over days in no time: it fires with a text that says what is wrong, not in the nearest case
- * that is harmless, and it ends. All rules see all series, among them those of a second cluster that is always well, so
- * each moment names every alert that there is.
+ * Tests every alert with promtool over simulated days. Each alert must fire with a text that names the fault, stay
+ * silent in the closest harmless case, and resolve. All rules see all series, including those of a second, healthy
+ * cluster, so each expectation lists every firing alert.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,16 +14,18 @@ import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
 
-/** Values of promtool: `1x10` is 1 and ten more of it, `0+5x10` rises by 5, `_` is nothing, `stale` the end. */
+/**
+ * promtool's series notation: `1x10` is 1 and ten repeats, `0+5x10` rises by 5, `_` is a gap, `stale` ends a series.
+ */
 type Values = string;
 
 interface Scenario {
   readonly what: string;
-  /** Minutes between two values, and between two looks at the rules. */
+  /** The minutes between two samples, and between two rule evaluations. */
   readonly stepMinutes?: number;
-  /** Series that are not as in {@link healthy}, by name and member or label; null: not there. */
+  /** The series that differ from {@link healthy}, by name and member or label. Null removes a series. */
   readonly series: Readonly<Record<string, Values | null>>;
-  /** By time: what fires, as `<alert> <its labels but the common ones>`. */
+  /** The alerts that fire at each time, as `<alert> <labels other than the common ones>`. */
   readonly fires: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -43,7 +45,7 @@ function inputOf({ series, stepMinutes = 1, fires }: Scenario): object[] {
       delete changed[key];
       if (values !== null) input.push({ series: named(key, labels), values });
     }
-    // those of a member or shard that a healthy cluster has not: `role 003 {"role":"primary"}`
+    // Series that a healthy cluster does not have carry their labels in the key: `role 003 {"role":"primary"}`.
     for (const [key, values] of Object.entries(changed)) {
       const at = key.indexOf('{');
       if (at === -1) throw new Error(`no series ${key}`);
@@ -66,13 +68,13 @@ function minutesOf(time: string): number {
   return Number(days) * 1440 + Number(hours) * 60 + Number(minutes);
 }
 
-/** What promtool finds wrong; '' when all is as said. */
+/** Runs promtool and returns its failure output, or '' if the test passes. */
 function promtool(stepMinutes: number, test: object): string {
   const interval = `${stepMinutes}m`;
   const tests = [{ interval, ...test }];
   const rules = join(directory, 'rules.yaml');
   const file = join(directory, 'tests.yaml');
-  // both read JSON as the YAML that it is
+  // JSON is valid YAML, so both files can be written as JSON.
   writeFileSync(rules, JSON.stringify(ruleGroups()).replaceAll(RELEASE_NAMESPACE, SYSTEM));
   writeFileSync(
     file,
@@ -103,27 +105,27 @@ function check(scenario: Scenario): string {
 const SHARD = 'shard=0001';
 const PRIMARY = 'member=shop-0001-001';
 const GONE = '1x10 stale';
-/** All that members say ends after ten minutes. */
+/** All member series end after ten minutes. */
 const NO_MEMBERS = Object.fromEntries(
   Object.entries(healthy('app'))
     .filter(([key]) => !key.startsWith('operator_'))
     .map(([key, { value }]) => [key, `${value}x10 stale`]),
 );
-/** Room that falls from 10 GB to 4 GB in each hour, and is there again. */
+/** Free space that falls from 10 GB to 4 GB in each hour and then recovers. */
 const SAWTOOTH = '10e9 8e9 6e9 4e9 '.repeat(60).trim();
 
-/** The same fires at each minute of a time. */
+/** Expects the same alerts at every minute from `first` to `last`. */
 function throughout(first: number, last: number, ...alerts: string[]): Scenario['fires'] {
   const minutes = Array.from({ length: last - first + 1 }, (_, at) => first + at);
   return Object.fromEntries(minutes.map((minute) => [`${minute}m`, alerts]));
 }
 
-/** Values of so many minutes. */
+/** Builds a series with one value for each minute. */
 function byMinute(minutes: number, valueAt: (minute: number) => number): Values {
   return Array.from({ length: minutes }, (_, minute) => valueAt(minute)).join(' ');
 }
 
-/** A member logs so much in each step, an entry with each sync, and after `steps` nothing. */
+/** A member logs `bytes` and `syncs` in each step, with one entry for each sync, and stops after `steps`. */
 function logging(member: string, bytes: number, syncs: number, steps = 120): Scenario['series'] {
   const rising = (by: number): Values => `0+${by}x${steps} ${by * steps}x120`;
   return {
@@ -286,7 +288,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     what: 'MemoryFullSoon: what grows by day and goes by night is none',
     stepMinutes: 15,
-    // fourteen hours without, then ten hours up by 2.3 GB
+    // Flat for fourteen hours, then up by 2.3 GB in ten hours.
     series: { 'memory_used_bytes 001': '1e9x55 1e9+0.06e9x39 '.repeat(3).trim() },
     fires: { '1d20h': [], '1d23h45m': [], '2d23h': [] },
   },
@@ -436,7 +438,7 @@ test.each(SCENARIOS)('$what', (scenario) => {
   expect(check(scenario)).toBe('');
 });
 
-test.skipIf(!HAS_HELM)('the chart brings these rules, and promtool takes them', () => {
+test.skipIf(!HAS_HELM)('the chart installs these rules, and promtool accepts them', () => {
   const rendered = (...values: string[]): { readonly spec: object } => {
     const chart = join(import.meta.dirname, '..', '..', 'charts', 'holdfast');
     const set = ['crds.create=false', 'metrics.prometheusRule.create=true', ...values].join();
@@ -460,7 +462,7 @@ test.skipIf(!HAS_HELM)('the chart brings these rules, and promtool takes them', 
   writeFileSync(file, JSON.stringify(spec));
   const checked = spawnSync('promtool', ['check', 'rules', file], { encoding: 'utf8' });
   expect(`${checked.stdout}${checked.stderr}`).toContain(`SUCCESS: ${ALERTS.length} rules found`);
-  // nobody is woken for an operator that is not scraped
+  // The operator alert is omitted if the operator is not scraped.
   const linked = JSON.stringify(
     rendered('metrics.prometheusRule.runbookUrl=https://wiki.example/a'),
   );
@@ -468,7 +470,7 @@ test.skipIf(!HAS_HELM)('the chart brings these rules, and promtool takes them', 
   expect(linked).toContain('"runbook_url":"https://wiki.example/a#holdfastnoprimary"');
 });
 
-test('each alert has a scenario in which it fires, and one more', () => {
+test('each alert has a scenario in which it fires, and at least one other scenario', () => {
   for (const { name } of ALERTS) {
     const fired = SCENARIOS.filter(({ fires }) => JSON.stringify(fires).includes(name));
     expect([name, fired.length > 0]).toEqual([name, true]);
@@ -477,7 +479,7 @@ test('each alert has a scenario in which it fires, and one more', () => {
   }
 });
 
-test('expressions name only metrics that there are', () => {
+test('expressions use only metrics that exist', () => {
   for (const { name, expression } of ALERTS) {
     const metrics = metricsIn(expression);
     expect([name, metrics.length > 0]).toEqual([name, true]);
@@ -485,7 +487,7 @@ test('expressions name only metrics that there are', () => {
   }
 });
 
-test('texts name the cluster, and no label that an alert has not', () => {
+test('alert texts name the cluster and use only labels that the alert has', () => {
   const tests = SCENARIOS.flatMap((scenario) =>
     Object.entries(scenario.fires).flatMap(([time, alerts]) =>
       alerts.map((alert) => ({ scenario, time, alertname: alert.split(' ')[0] })),
@@ -495,7 +497,7 @@ test('texts name the cluster, and no label that an alert has not', () => {
   for (const { scenario, time, alertname } of tests) {
     if (seen.has(alertname)) continue;
     seen.add(alertname);
-    // nothing is expected, so promtool says what there is
+    // Expect no alerts, so that promtool prints the actual ones.
     const found = promtool(scenario.stepMinutes ?? 1, {
       input_series: inputOf(scenario),
       alert_rule_test: [{ eval_time: time, alertname, exp_alerts: [] }],

@@ -1,6 +1,6 @@
 /**
- * The dashboards as Grafana gets them: a real Prometheus answers every query with a figure, from a cluster under load
- * and the operator's own metrics, and the words on top are true while members are gone.
+ * Tests the generated dashboards against a real Prometheus. Every query must return a value from a loaded cluster or
+ * the operator's metrics, and the shard state must be correct while members are down.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -22,7 +22,7 @@ const manifest = {
   spec: { numReplicasPerShard: 1, tlsEnabled: false },
 };
 
-/** There is an alert to show. */
+/** An alert that always fires, so that the alert table has a row. */
 const FIRING = { alert: 'HoldfastTest', expr: 'vector(1)', labels: { severity: 'warning' } };
 
 interface Target {
@@ -85,7 +85,7 @@ const prometheus = prometheusForTests({
 describe.each(boards)('$title', (board) => {
   const asking = board.panels.filter(({ type }) => type !== 'row');
 
-  test('each panel says what it shows, in which unit, from the data source that is chosen', () => {
+  test('each panel has a description and a unit, and uses the selected data source', () => {
     const bare = asking.filter(
       ({ description, datasource, fieldConfig, targets }) =>
         description === undefined ||
@@ -96,7 +96,7 @@ describe.each(boards)('$title', (board) => {
     expect(bare.map(({ title }) => title)).toEqual([]);
   });
 
-  test('each query is answered with a figure', { timeout: 120_000 }, async () => {
+  test('each query returns a value', { timeout: 120_000 }, async () => {
     let silent = asking.flatMap(({ title, targets = [] }) =>
       targets.map(({ expr }) => ({ title, expr: chosen(expr) })),
     );
@@ -110,18 +110,18 @@ describe.each(boards)('$title', (board) => {
     expect(silent).toEqual([]);
   });
 
-  test('each choice at the top has something to choose, and marks can be asked for', async () => {
+  test('each variable has a value, and each annotation query is valid', async () => {
     for (const { type, query } of board.templating.list) {
       if (type !== 'query') continue;
       const [, selector, label] = /^label_values\((.*), (\w+)\)$/.exec(query) ?? [];
       await prometheus.eventually(`count by (${label}) (${chosen(selector)})`, 1);
     }
-    // There may be none: an election is no part of a quiet day.
+    // The result may be empty, because a healthy cluster has no elections.
     for (const { expr } of board.annotations.list) await prometheus.query(chosen(expr));
   });
 });
 
-test('the state of a shard says what one more failure would do, and what it did', {
+test('the shard state shows the risk after one failure and the outage after two', {
   timeout: 120_000,
 }, async () => {
   const primary = await cluster.primaryOf('0001');
@@ -143,7 +143,7 @@ test('the state of a shard says what one more failure would do, and what it did'
   await becomes('serves');
 });
 
-/** What Grafana fills in. */
+/** Substitutes the variables as Grafana does. */
 function chosen(query: string): string {
   return query
     .replaceAll('$__rate_interval', '10s')
@@ -157,7 +157,7 @@ async function hasFigure(query: string): Promise<boolean> {
   return rows.some(({ value: [, figure] }) => figure !== 'NaN');
 }
 
-/** Reads, writes and mistakes. */
+/** Generates reads, writes and errors until the test ends. */
 async function commands(): Promise<void> {
   const client = new Cluster(cluster.endpoints.map(({ host, port }) => ({ host, port })));
   client.on('error', () => {});
@@ -170,7 +170,7 @@ async function commands(): Promise<void> {
       client.lpush(key, 'not a list'),
       client.ping(),
     ]);
-    // While members are gone there may be no answer.
+    // The commands may not complete while members are down.
     await Promise.race([all, delay(500)]);
     await delay(5);
   }
@@ -179,7 +179,7 @@ async function commands(): Promise<void> {
 
 const metrics = new Metrics({ processMetrics: true });
 
-/** What an operator with one healthy cluster tells; more at each scrape. */
+/** Returns the metrics of an operator with one healthy cluster. The counters increase with each scrape. */
 function operatorMetrics(): Promise<string> {
   metrics.set('is_leader', {}, 1);
   metrics.set('memorycluster_ready', CLUSTER, 1);

@@ -1,4 +1,4 @@
-/** The series that alerts read, as they are while all is well. */
+/** Builds the series that the alerts read, with the values of a healthy cluster. */
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -6,7 +6,7 @@ export const SYSTEM = 'holdfast-system';
 export const DAY_SECONDS = 86_400;
 export const GB = 1e9;
 
-/** A cluster of one shard with one replica and one log member, and the operator's word for it. */
+/** Returns the series of one shard with a primary, a replica and a log member, and the operator's series for it. */
 export function healthy(namespace: string): Record<string, { labels: Labels; value: string }> {
   const shard = { namespace, memorycluster: 'shop', shard: '0001' };
   const series: Record<string, { labels: Labels; value: string }> = {};

@@ -1,4 +1,4 @@
-/** Metrics of members, of the operator and of the process, by the names that Prometheus has. */
+/** Lists the Prometheus names of all member, operator and process metrics, for checking the names in expressions. */
 import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';
 import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/runtime/metrics.ts';
@@ -17,7 +17,7 @@ export function isKnownMetric(name: string): boolean {
   return known.has(name) || name === 'process_start_time_seconds';
 }
 
-/** Names in an expression of PromQL that can only be those of metrics. */
+/** Returns the Holdfast and process metric names in a PromQL expression. */
 export function metricsIn(expression: string): readonly string[] {
   return expression.match(/\b(?:holdfast|process)_\w+/g) ?? [];
 }

@@ -1,4 +1,6 @@
-/** A real Prometheus scrapes real nodes: every metric of the table arrives, and promtool finds no fault. */
+/**
+ * Tests that a real Prometheus scrapes every declared metric from real nodes, and that promtool accepts the metrics.
+ */
 import { spawnSync } from 'node:child_process';
 import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
@@ -27,7 +29,7 @@ beforeAll(async () => {
   const client = new Cluster([...cluster.endpoints]);
   client.on('error', () => {});
   await client.set('greeting', 'hello');
-  await client.eval('return 1', 0).catch(() => {}); // counted also where there is no interpreter
+  await client.eval('return 1', 0).catch(() => {}); // counted even without an interpreter
   client.disconnect();
   await new Promise<void>((resolve) => operatorMetrics.listen(0, '127.0.0.1', resolve));
 });
@@ -53,7 +55,7 @@ test('Prometheus scrapes every member', async () => {
   await prometheus.eventually('up{job="holdfast"} == 1', cluster.members().length);
 });
 
-test('every metric of the table is there, with its help', async () => {
+test('every declared metric is exported with its help and type', async () => {
   const [member] = cluster.members();
   const text = await (await fetch(`http://127.0.0.1:${member.ports.metrics}/metrics`)).text();
   for (const key of Object.keys(METRICS) as MetricKey[]) {
@@ -68,7 +70,7 @@ test('every metric of the table is there, with its help', async () => {
   expect(faults).toEqual([]);
 });
 
-test('figures make sense: one primary, commands counted, a lease', async () => {
+test('the metrics of a healthy shard show one primary, one lease and committed writes', async () => {
   const labels = 'memorycluster="metrics",shard="0001"';
   await prometheus.eventually(`holdfast_role{${labels},role="primary"} == 1`, 1);
   expect(await prometheus.query(`holdfast_lease_valid{${labels}} == 1`)).toHaveLength(1);
@@ -85,7 +87,7 @@ test('figures make sense: one primary, commands counted, a lease', async () => {
   expect(memory).toHaveLength(3);
 });
 
-test('there is an answer to every expression that stands for a metric of CloudWatch', async () => {
+test('every CloudWatch equivalent returns a value', async () => {
   for (const { expression } of CLOUDWATCH) {
     if (expression !== null) await prometheus.eventually(expression);
   }

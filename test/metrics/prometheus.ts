@@ -1,4 +1,4 @@
-/** A real Prometheus on loopback that scrapes what a test runs; its data are gone with it. */
+/** Runs a real Prometheus on loopback that scrapes the servers of a test. Its data is deleted when it stops. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,27 +6,27 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll } from 'vitest';
 
-/** Who is scraped, and as which of the chart's monitors would have it. */
+/** The addresses to scrape, and the chart monitor whose settings apply. */
 export interface Target {
   readonly monitor: 'PodMonitor' | 'ServiceMonitor';
-  /** host:port, and the path where that is not /metrics */
+  /** Each is host:port, followed by the path if it is not /metrics. */
   readonly addresses: readonly string[];
 }
 
 export interface PrometheusOptions {
-  /** Known once the servers of the test run. */
+  /** Called after the test's servers have started. */
   readonly targets: () => Promise<readonly Target[]> | readonly Target[];
-  /** Rules of alerts, each file as text. */
+  /** The content of each alert rule file. */
   readonly ruleFiles?: readonly string[];
 }
 
-/** One line of an answer: its labels and its newest value. */
+/** One series of a query result: its labels and its latest value. */
 export interface Row {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [number, string];
 }
 
-/** Starts before the first test, after what was asked for before it, and is gone after the last. */
+/** Starts Prometheus before the first test, after earlier `beforeAll` hooks, and stops it after the last test. */
 export function prometheusForTests(options: PrometheusOptions): Prometheus {
   const prometheus = new Prometheus();
   beforeAll(async () => prometheus.start(await options.targets(), options.ruleFiles), 120_000);
@@ -39,7 +39,7 @@ export class Prometheus {
   #process: ChildProcess | null = null;
   #url = '';
 
-  /** Where its API is. */
+  /** The base URL of the Prometheus API. */
   get url(): string {
     return this.#url;
   }
@@ -75,12 +75,12 @@ export class Prometheus {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** What an expression is now. Throws what Prometheus says against it. */
+  /** Runs an instant query. Throws if Prometheus returns an error. */
   async query(expression: string): Promise<Row[]> {
     return await this.ask<Row[]>('query', { query: expression });
   }
 
-  /** The result of a call of its API, such as `query_range`. */
+  /** Calls a Prometheus API endpoint, such as `query_range`, and returns its result. */
   async ask<T>(call: string, parameters: Readonly<Record<string, string>>): Promise<T> {
     const url = `${this.#url}/api/v1/${call}?${new URLSearchParams(parameters).toString()}`;
     const answer = (await (await fetch(url)).json()) as {
@@ -91,7 +91,7 @@ export class Prometheus {
     return answer.data.result ?? (answer.data as T);
   }
 
-  /** Asks until as many rows are there as wanted (any, without a number); throws after 40 seconds. */
+  /** Polls until the query returns `rows` series, or at least one if `rows` is omitted. Throws after 40 seconds. */
   async eventually(expression: string, rows?: number): Promise<Row[]> {
     const endMs = performance.now() + 40_000;
     for (;;) {
@@ -105,7 +105,7 @@ export class Prometheus {
   }
 }
 
-/** What the Prometheus operator adds to what a ServiceMonitor or PodMonitor finds. */
+/** The target labels that the Prometheus Operator adds for a ServiceMonitor or PodMonitor. */
 const ADDED = Object.fromEntries(
   ['namespace', 'pod', 'container', 'service', 'endpoint', 'node', 'cluster'].map((label) => [
     label,
@@ -131,14 +131,14 @@ function configOf(targets: readonly Target[], ruleFiles: readonly string[]): obj
   };
 }
 
-/** Does the chart have Prometheus keep the labels of what a monitor of `kind` finds? */
+/** Returns whether the chart sets `honorLabels` on the monitor of this kind. */
 function honorsLabels(kind: Target['monitor']): boolean {
   const chart = new URL('../../charts/holdfast/templates/metrics.yaml', import.meta.url);
   const [, monitor] = readFileSync(chart, 'utf8').split(`kind: ${kind}\n`);
   return monitor.split('\n---\n')[0].includes('honorLabels: true');
 }
 
-/** It logs where it listens. */
+/** Reads the listen address from Prometheus' log. */
 function addressIn(child: ChildProcess): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = '';

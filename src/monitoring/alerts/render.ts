@@ -1,16 +1,16 @@
-/** The alerts as a file of rules for Prometheus, and as the page for who is woken by them. */
+/** Renders the alerts as a Prometheus rule file and as a runbook page. */
 import type { Alert } from './alert.ts';
 import { MEMBER_ALERTS } from './members.ts';
 import { OPERATOR_ALERTS } from './operator.ts';
 
 export const ALERTS: readonly Alert[] = [...MEMBER_ALERTS, ...OPERATOR_ALERTS];
 
-/** The page that has a chapter for each. */
+/** The runbook page, which has one section for each alert. */
 const PAGE = 'docs/ALERTS.md';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** As Prometheus has it. */
+/** An alerting rule in Prometheus' format. */
 export interface Rule {
   readonly alert: string;
   readonly expr: string;
@@ -24,7 +24,7 @@ export interface RuleGroup {
   readonly rules: readonly Rule[];
 }
 
-/** Groups of rules, in the form that both Prometheus and the kind PrometheusRule have. */
+/** Returns the rule groups in the format shared by Prometheus rule files and the PrometheusRule resource. */
 export function ruleGroups(alerts = ALERTS): { readonly groups: readonly RuleGroup[] } {
   const rulesOf = (ofOperator: boolean): readonly Rule[] =>
     alerts.filter((alert) => (alert.ofOperator === true) === ofOperator).map(ruleOf);
@@ -52,10 +52,10 @@ export function renderAlerts(): string {
     '',
     '<!-- Written by `npm run generate` from src/monitoring/alerts. -->',
     '',
-    'The chart brings rules for the Prometheus operator: `metrics.prometheusRule.create: true`, besides `podMonitor` and `serviceMonitor`.',
-    '`critical` is worth waking somebody for: clients feel it, or will within hours. `warning` can wait for the morning.',
+    'The chart includes alert rules for the Prometheus Operator. Enable them with `metrics.prometheusRule.create: true`, together with `podMonitor` and `serviceMonitor`.',
+    'Page on `critical` alerts: clients are affected now or within hours. `warning` alerts can wait for working hours.',
     '',
-    'Each alert has the labels `namespace` and `memorycluster`, and where it is about one of them `shard` and `member`. Commands here leave out',
+    'Alerts about a cluster have the labels `namespace` and `memorycluster`, and `shard` and `member` if they apply. The commands on this page omit',
     '`-n <namespace>`.',
     '',
     '| alert | severity | after |',
@@ -76,7 +76,14 @@ export function renderAlerts(): string {
       '',
       ...look.map((line) => `- ${line}`),
     );
-    lines.push('', '**Do:**', '', ...act.map((line) => `- ${line}`), '', `**Leave it:** ${leave}`);
+    lines.push(
+      '',
+      '**Do:**',
+      '',
+      ...act.map((line) => `- ${line}`),
+      '',
+      `**When to ignore:** ${leave}`,
+    );
   }
   return `${lines.join('\n')}\n`;
 }

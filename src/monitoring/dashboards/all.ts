@@ -1,4 +1,4 @@
-/** Every dashboard of the chart. */
+/** Lists the Grafana dashboards that the chart installs. */
 import { CLUSTER_DASHBOARD } from './cluster.ts';
 import type { Dashboard } from './dashboard.ts';
 import { OPERATOR } from './operator.ts';

@@ -1,4 +1,4 @@
-/** One cluster: what is wrong with it on top, then what a person asks next, row by row. */
+/** Defines the Grafana dashboard for one cluster: a health summary, followed by rows of detailed graphs. */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { Dashboard, Graph, Row } from './dashboard.ts';
 import { NAMESPACES, usage } from './overview.ts';
@@ -40,35 +40,35 @@ function each(metric: string, labels = ''): string {
 }
 
 const now: Row = {
-  title: 'What is wrong',
+  title: 'Health',
   panels: [
     {
       kind: 'figure',
       title: 'Cluster',
       description:
-        'The state of its worst shard. Without a primary a shard neither reads nor writes; without a majority its writes wait, and none is lost.',
+        'The state of the least healthy shard. A shard without a primary serves no reads or writes. In a shard without a majority, writes wait and none is lost.',
       width: 5,
       query: `min(${shardStates(CHOSEN)})`,
       unit: 'none',
       words: SHARD_STATES,
-      none: ['nothing heard of it', 'red'],
+      none: ['no metrics', 'red'],
     },
     {
       kind: 'figure',
       title: 'Operator',
       description:
-        'Can the operator go on with this cluster alone? When not, the condition `Stalled` says what it lacks.',
+        'Whether the operator can make progress on this cluster. If it is stalled, the `Stalled` condition has the reason.',
       width: 4,
       query: `max(holdfast_operator_memorycluster_stalled{${CLUSTER}})`,
       unit: 'none',
-      words: { 0: ['content', 'green'], 1: ['needs a person', 'red'] },
+      words: { 0: ['content', 'green'], 1: ['stalled', 'red'] },
       none: ['not scraped', 'gray'],
     },
     {
       kind: 'figure',
-      title: 'Writes wait for',
+      title: 'Oldest pending write',
       description:
-        'Age of the oldest write that is not on disk in a majority. Above a second a disk, the network or a majority is missing.',
+        'The age of the oldest write that is not yet on disk on a majority of the members. More than one second indicates a disk, network or quorum problem.',
       width: 4,
       query: `max(holdfast_oldest_uncommitted_seconds{${CHOSEN}})`,
       unit: 's',
@@ -78,22 +78,22 @@ const now: Row = {
     {
       kind: 'figure',
       title: 'Disks',
-      description: `A disk is slow when a sync usually takes ${SLOW_SYNC_SECONDS * 1000} ms or more; the table below says whose. See what else uses it, and its limits of IOPS and throughput. \`kubectl holdfast rebuild\` gives a member another volume.`,
+      description: `A disk is slow if its median sync takes ${SLOW_SYNC_SECONDS * 1000} ms or more. The table below names the member. Check for other workloads on the disk, and check its IOPS and throughput limits. \`kubectl holdfast rebuild\` gives a member a new volume.`,
       width: 4,
       query: `clamp_max(sum(${each('log_usual_sync_seconds')} >= bool ${SLOW_SYNC_SECONDS}), 2)`,
       unit: 'none',
       words: {
-        0: ['none is slow', 'green'],
-        1: ['one is slow', 'orange'],
-        2: ['several are slow', 'orange'],
+        0: ['OK', 'green'],
+        1: ['one slow', 'orange'],
+        2: ['several slow', 'orange'],
       },
       none: ['unknown', 'gray'],
     },
     {
       kind: 'figure',
-      title: 'Room for the log',
+      title: 'Log free space',
       description:
-        'What is free for the transaction log on the fullest disk. Writes are refused when nothing is left: raise `storage.size` before.',
+        'The free space for the transaction log on the fullest disk. Raise `storage.size` before it reaches 0, when writes are rejected.',
       width: 4,
       query: `min(holdfast_log_room_bytes{${CHOSEN}} / holdfast_log_disk_size_bytes{${CHOSEN}})`,
       unit: 'percentunit',
@@ -102,8 +102,8 @@ const now: Row = {
     },
     {
       kind: 'figure',
-      title: 'Newest backup',
-      description: 'How old the newest complete backup is that has a Snapshot.',
+      title: 'Backup age',
+      description: 'The age of the newest complete backup that has a Snapshot.',
       width: 3,
       query: `time() - (max(holdfast_operator_memorycluster_backup_timestamp_seconds{${CLUSTER}}) > 0)`,
       unit: 's',
@@ -113,9 +113,9 @@ const now: Row = {
     },
     {
       kind: 'table',
-      title: 'Shards, the worst on top',
+      title: 'Shards, least healthy first',
       description:
-        'Voters that answer are those that the primary is in touch with: writes need a majority of all.',
+        'Reachable voters are the voters that respond to the primary. Writes require a majority of all voters.',
       width: 24,
       height: 6,
       labels: { shard: 'Shard' },
@@ -139,13 +139,13 @@ const now: Row = {
           unit: 'none',
         },
         {
-          heading: 'Voters that answer',
+          heading: 'Reachable voters',
           query: `max by (shard) (holdfast_voters_in_touch{${CHOSEN}})`,
           unit: 'none',
         },
         ...usage('shard', CHOSEN),
         {
-          heading: 'Slowest disk is of',
+          heading: 'Member with slowest disk',
           query: `max by (shard, holder) (label_replace(topk by (shard) (1, holdfast_log_usual_sync_seconds{${CHOSEN}}), "holder", "$1", "member", "(.*)"))`,
           shows: 'holder',
           unit: 'none',
@@ -156,13 +156,13 @@ const now: Row = {
 };
 
 const roles: Row = {
-  title: 'Who was what, when',
+  title: 'Role history',
   panels: [
     {
       kind: 'bands',
       title: 'Roles',
       description:
-        'What each member was. A gap: it did not answer. Lines across all graphs mark elections.',
+        'The role of each member over time. A gap means that the member could not be scraped. Vertical lines in all graphs mark elections.',
       width: 24,
       unit: 'none',
       words: {
@@ -188,30 +188,30 @@ const clients: Row = {
       'Commands',
       'ops',
       { '{{access}}': `sum by (access) (${rate('commands_by_access_total')})` },
-      'Commands that read, that write, and others, such as PING.',
+      'Commands per second by access type: read, write, and other (such as PING).',
     ),
     graph(
-      'Time of commands, 99 of 100',
+      'Command duration (p99)',
       's',
       {
         '{{access}}': quantile(0.99, 'command_duration_by_access_seconds', 'access, le'),
       },
-      'What a command takes by itself. Slow ones keep all others of their shard waiting: `SLOWLOG GET` names them.',
+      'The execution time of a command, excluding the commit. A slow command blocks all other commands on its shard; `SLOWLOG GET` lists slow commands.',
     ),
     graph(
-      'Wait of writes',
+      'Commit latency',
       's',
       {
-        'half of them': quantile(0.5, 'commit_duration_seconds'),
+        p50: quantile(0.5, 'commit_duration_seconds'),
         '99 of 100': quantile(0.99, 'commit_duration_seconds'),
       },
-      'Until a write is on disk in a majority. Its reply waits for that, unless the cluster has `durability: async`.',
+      'The time until a write is on disk on a majority of the members. The reply waits for this, unless the cluster has `durability: async`.',
     ),
     graph(
       'Error replies',
       'ops',
       { '{{code}}': `sum by (code) (${rate('errors_total')})` },
-      'By their first word. OOM: memory is full. NOREPLICAS: no majority, or a full disk. MOVED only shows a client where a key lives.',
+      'Error replies by prefix. OOM: the memory is full. NOREPLICAS: there is no majority, or a disk is full. MOVED is a normal redirect.',
     ),
     graph(
       'Connections',
@@ -220,84 +220,84 @@ const clients: Row = {
       'Clients connected to each member.',
     ),
     graph(
-      'Traffic of clients',
+      'Client traffic',
       'Bps',
       {
         in: `sum(${rate('net_input_bytes_total')})`,
         out: `sum(${rate('net_output_bytes_total')})`,
       },
-      'Bytes that clients sent, and got.',
+      'Bytes received from and sent to clients.',
     ),
   ],
 };
 
 const writes: Row = {
-  title: 'Writes and members',
+  title: 'Replication',
   panels: [
     graph(
-      'Replies that wait',
+      'Pending replies',
       'none',
       { '{{member}}': each('withheld_replies') },
-      'Replies held back until their writes are on disk in a majority. Many are no harm while they leave within milliseconds.',
+      'Replies that wait for their writes to be committed. A high number is harmless if the commit latency is a few milliseconds.',
     ),
     graph(
-      'Writes held back',
+      'Write throttling',
       'percentunit',
       { '{{member}}': `max by (member) (${rate('throttled_seconds_total')})` },
-      'Share of the time in which a primary took no writes, since too many waited: clients write faster than disks and network carry.',
+      'The fraction of time in which a primary paused writes because too many were uncommitted. Clients are writing faster than the disks or the network allow.',
       { max: 1 },
     ),
     graph(
-      'Members behind',
+      'Replication lag',
       's',
       { '{{peer}}': `max by (peer) (holdfast_replication_lag_seconds{${CHOSEN}})` },
-      'For how long the log of a member has lacked something. One that only grows: the member is gone, or its disk too slow.',
+      'How long the log of each member has been behind the primary. If the lag keeps growing, the member is down or its disk is too slow.',
     ),
     graph(
-      'Time of disks, 99 of 100',
+      'Disk sync latency (p99)',
       's',
       { '{{member}}': quantile(0.99, 'log_sync_duration_seconds', 'member, le') },
-      'What a disk takes to make a batch of writes durable. One that is slower than the others is worth a new volume.',
+      'The time that a disk takes to make a batch of writes durable. Consider a new volume for a member that is slower than the others.',
     ),
     graph(
-      'Links that are down',
+      'Peer links down',
       'none',
       { 'to {{peer}}': `sum by (peer) (1 - holdfast_peer_link_up{${CHOSEN}, peer!=""})` },
-      'How many members have no connection to this one.',
+      'The number of members that have no connection to each peer.',
     ),
     graph(
       'Elections',
       'none',
       { 'shard {{shard}}': `max by (shard) (changes(holdfast_raft_term{${CHOSEN}}[5m]))` },
-      'New terms within five minutes. One comes with each update and each lost node; many mean members that are too busy, or a bad network.',
+      'New Raft terms in five minutes. Each rolling update and each node failure causes one. Frequent elections indicate overloaded members or network problems.',
     ),
   ],
 };
 
 const memory: Row = {
-  title: 'Memory and processors',
+  title: 'Memory and CPU',
   panels: [
     graph(
-      'Memory to the limit',
+      'Keyspace memory usage',
       'percent',
       { '{{member}}': each('database_memory_usage_percentage') },
-      'Keys and values as a share of `maxmemory`. At 100 % writes are refused, or keys deleted where the maxmemory-policy says so.',
+      'The memory of keys and values as a percentage of `maxmemory`. At 100%, writes are rejected or keys are evicted, depending on maxmemory-policy.',
       { max: 100, levels: ['green', [85, 'orange']] },
     ),
     graph(
-      'Memory of processes',
+      'Process memory usage',
       'percentunit',
       {
         '{{member}}': `max by (member) (process_resident_memory_bytes{${CHOSEN}} / holdfast_memory_limit_bytes{${CHOSEN}})`,
       },
-      'Share of what the container may have. At 1 the kernel ends the process, and another member takes over.',
+      'Resident memory as a percentage of the container limit. At 100%, the kernel kills the process and another member takes over.',
       { max: 1, levels: ['green', [0.95, 'red']] },
     ),
     graph(
-      'Processor of the command thread',
+      'Command thread CPU',
       'percentunit',
       { '{{member}}': `max by (member) (${rate('command_thread_cpu_seconds_total')})` },
-      'One thread runs all commands of a shard. Near 1 it can do no more: give the cluster more shards.',
+      'One thread runs all commands of a shard. If it is near 100%, add shards.',
       { max: 1, levels: ['green', [0.85, 'orange']] },
     ),
     graph(
@@ -307,21 +307,21 @@ const memory: Row = {
       'Keys in each shard.',
     ),
     graph(
-      'Keys deleted by themselves',
+      'Expired and evicted keys',
       'ops',
       {
-        'their time was over': `sum(${rate('expired_keys_total')})`,
-        'to make room': `sum(${rate('evicted_keys_total')})`,
+        expired: `sum(${rate('expired_keys_total')})`,
+        evicted: `sum(${rate('evicted_keys_total')})`,
       },
-      'By expiry, and by the maxmemory-policy when memory is full.',
+      'Keys deleted per second by expiry, and by maxmemory-policy when the memory is full.',
     ),
     graph(
-      'Reads that found their key',
+      'Keyspace hit ratio',
       'percentunit',
       {
-        'share of reads': `sum(${rate('keyspace_hits_total')}) / (sum(${rate('keyspace_hits_total')}) + sum(${rate('keyspace_misses_total')}) > 0)`,
+        'hit ratio': `sum(${rate('keyspace_hits_total')}) / (sum(${rate('keyspace_hits_total')}) + sum(${rate('keyspace_misses_total')}) > 0)`,
       },
-      'For a cache: how often it had what was asked for.',
+      'The fraction of key lookups by read commands that found the key.',
       { max: 1 },
     ),
   ],
@@ -331,43 +331,43 @@ const disks: Row = {
   title: 'Disks, backups and slots',
   panels: [
     graph(
-      'Room for the log',
+      'Log free space',
       'bytes',
       { '{{member}}': `min by (member) (holdfast_log_room_bytes{${CHOSEN}})` },
-      'Bytes that the transaction log can take until writes are refused. It shrinks between snapshots, and comes back with each.',
+      'The bytes that the transaction log can still use before writes are rejected. The value falls between snapshots and recovers with each snapshot.',
     ),
     graph(
-      'Written to disks',
+      'Log write throughput',
       'Bps',
       { '{{member}}': `max by (member) (${rate('log_append_bytes_total')})` },
-      'Bytes that each transaction log took.',
+      'Bytes written per second to the transaction log of each member.',
     ),
     graph(
-      'Snapshots that differ',
+      'Snapshot digest mismatches',
       'none',
       { '{{member}}': each('snapshot_mismatches_total') },
       'Above 0, the digest of this member differed from that of its primary. It reloads the data by itself; see the alert HoldfastMemberDiffers.',
     ),
     graph(
-      'Age of the newest backup',
+      'Backup age',
       's',
       {
         complete: `time() - (max(holdfast_operator_memorycluster_backup_timestamp_seconds{${CLUSTER}}) > 0)`,
-        'read back and found whole': `time() - (max(holdfast_operator_memorycluster_backup_verified_timestamp_seconds{${CLUSTER}}) > 0)`,
+        verified: `time() - (max(holdfast_operator_memorycluster_backup_verified_timestamp_seconds{${CLUSTER}}) > 0)`,
       },
-      'Since a backup was complete, and since one was last verified.',
+      'The time since the last backup completed, and since the last successful verification.',
     ),
     graph(
-      'Slots of shards',
+      'Slots per shard',
       'none',
       { 'shard {{shard}}': `max by (shard) (holdfast_slots{${CHOSEN}})` },
-      'Who owns how many of the 16384 slots. Lines that come together: slots move to new shards.',
+      'How many of the 16384 slots each shard owns. The lines converge while slots migrate to new shards.',
     ),
     graph(
-      'Slots on their way',
+      'Slots left to migrate',
       'none',
       { 'shard {{shard}}': `max by (shard) (holdfast_slots_to_go{${CHOSEN}})` },
-      'Slots that a shard has yet to give to others; 0 at rest. `status.pendingUpdates.resharding` says how far it is.',
+      'The slots that each shard still has to migrate to other shards; normally 0. `status.pendingUpdates.resharding` shows the progress.',
     ),
   ],
 };
@@ -375,7 +375,7 @@ const disks: Row = {
 export const CLUSTER_DASHBOARD: Dashboard = {
   uid: 'holdfast-cluster',
   title: 'Holdfast / One cluster',
-  description: 'How one cluster is, and each of its shards.',
+  description: 'The health and performance of one cluster and its shards.',
   variables: [
     {
       name: 'namespace',

@@ -1,26 +1,26 @@
 /**
- * What a dashboard is here: rows of panels, each with what it asks and how its answer reads. `render.ts` makes
- * Grafana's JSON of it. Everything has a title, a description and a unit; the tests run every query.
+ * Declares the types that describe a dashboard: rows of panels, each with its queries and display settings. `render.ts`
+ * converts them to Grafana's JSON. Every panel has a title, a description and a unit, and the tests run every query.
  */
 
 export interface Dashboard {
-  /** Its address in Grafana, for good. */
+  /** The dashboard's ID in Grafana URLs. It must never change. */
   readonly uid: string;
   readonly title: string;
   readonly description: string;
   readonly variables: readonly Variable[];
-  /** Moments that are marked in every graph. */
+  /** Annotations that are shown in every graph. */
   readonly marks?: readonly Mark[];
   readonly links: readonly Link[];
   readonly rows: readonly Row[];
 }
 
-/** A choice at the top: the values that a label has. */
+/** A dashboard variable that selects among the values of a label. */
 export interface Variable {
   readonly name: string;
   readonly label: string;
   readonly query: string;
-  /** May several be chosen, and all? */
+  /** Whether the user can select several values, or all. */
   readonly several: boolean;
 }
 
@@ -43,26 +43,26 @@ export interface Row {
 interface PanelBase extends Look {
   readonly title: string;
   readonly description: string;
-  /** Of 24 columns. */
+  /** The width in columns of the 24-column grid. */
   readonly width: number;
 }
 
-/** How values read. */
+/** The display settings of a value. */
 export interface Look {
-  /** An id of Grafana's units. */
+  /** A Grafana unit ID. */
   readonly unit: string;
   readonly decimals?: number;
-  /** Colors from a value on; below the first it is green, without any it says nothing. */
+  /** Color thresholds. Without them, the value is not colored. */
   readonly levels?: Levels;
-  /** What single values mean. */
+  /** Value mappings: the text and color to show for specific values. */
   readonly words?: Words;
-  /** What is said where there is no value; without a color of its own it would have that of 0. */
+  /** The text and color to show if there is no data. Without its own color, it would get the color of 0. */
   readonly none?: Word;
 }
 
 export type Color = 'green' | 'orange' | 'red' | 'blue' | 'purple' | 'gray' | 'transparent';
 
-/** The color below the first step, then steps upwards. */
+/** The base color, followed by thresholds in ascending order. */
 export type Levels = readonly [Color, ...(readonly [from: number, color: Color])[]];
 
 export type Word = readonly [text: string, color: Color];
@@ -70,40 +70,40 @@ export type Words = Readonly<Record<number, Word>>;
 
 export interface Query {
   readonly query: string;
-  /** The name of a series; `{{label}}` is filled in by Grafana. */
+  /** The legend of a series. Grafana substitutes `{{label}}`. */
   readonly name: string;
 }
 
-/** One value, large. */
+/** A stat panel, which shows one large value. */
 export interface Figure extends PanelBase {
   readonly kind: 'figure';
   readonly query: string;
 }
 
-/** Lines over time. */
+/** A time series panel. */
 export interface Graph extends PanelBase {
   readonly kind: 'graph';
   readonly queries: readonly Query[];
   readonly max?: number;
-  /** How often its metrics are scraped, where that is not the usual. */
+  /** The scrape interval of its metrics, if it differs from the default. */
   readonly interval?: string;
 }
 
-/** A colored band for each series, whose words say what it was when. */
+/** A state timeline panel, which shows one colored band for each series. */
 export interface Bands extends PanelBase {
   readonly kind: 'bands';
   readonly queries: readonly Query[];
 }
 
-/** A line for each thing, and what is known of it now. */
+/** A table panel with one row for each object and its current values. */
 export interface Table extends Omit<PanelBase, keyof Look> {
   readonly kind: 'table';
-  /** Labels by which the columns belong together, with their headings. */
+  /** The labels that join the columns, with their headings. */
   readonly labels: Readonly<Record<string, string>>;
   readonly columns: readonly Column[];
-  /** Heading of the column whose least value stands on top. */
+  /** The heading of the column to sort by, in ascending order. */
   readonly leastFirst?: string;
-  /** Where the first label leads. */
+  /** The link on the cells of the first label. */
   readonly link?: Link;
   readonly height?: number;
 }
@@ -111,7 +111,7 @@ export interface Table extends Omit<PanelBase, keyof Look> {
 export interface Column extends Look {
   readonly heading: string;
   readonly query: string;
-  /** Shows this label of the answer rather than its value. */
+  /** Shows this label of the query result instead of its value. */
   readonly shows?: string;
 }
 

@@ -1,4 +1,4 @@
-/** Writes the dashboards of the chart: `npm run generate`. */
+/** Writes the chart's Grafana dashboards. `npm run generate` runs this file. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DASHBOARDS } from './all.ts';

@@ -1,8 +1,8 @@
-/** The operator: does it act, what does it fail at, and how do its clusters stand. */
+/** Defines the Grafana dashboard for the operator: its leadership, its errors and the state of its clusters. */
 import type { Dashboard, Graph } from './dashboard.ts';
 import { CLUSTER_LABELS, TO_CLUSTER } from './overview.ts';
 
-/** Two minutes at least, as its metrics arrive every 30 seconds. */
+/** At least two minutes, because the operator is scraped every 30 seconds. */
 const WINDOW = '[$__rate_interval]';
 
 function graph(
@@ -23,7 +23,7 @@ function graph(
   };
 }
 
-/** What its process tells of itself, chosen by a metric that only operators have. */
+/** Restricts a process metric to operator processes by joining it with a metric that only they export. */
 function ofProcess(metric: string): string {
   return `${metric} and on (job, instance) holdfast_operator_is_leader`;
 }
@@ -32,43 +32,43 @@ export const OPERATOR: Dashboard = {
   uid: 'holdfast-operator',
   title: 'Holdfast / Operator',
   description:
-    'The operator is not in the data path: without it clusters serve on, and only changes wait.',
+    'The operator is not in the data path. If it is down, clusters keep serving and only changes are delayed.',
   variables: [],
   links: [{ title: 'All clusters', url: '/d/holdfast-overview?var-datasource=${datasource}' }],
   rows: [
     {
-      title: 'What is wrong',
+      title: 'Health',
       panels: [
         {
           kind: 'figure',
           title: 'Operator',
           description:
-            'One replica acts, the others stand by. When none does, look at the pods of its Deployment.',
+            'One replica is the leader, and the others are on standby. If there is no leader, check the pods of the operator Deployment.',
           width: 6,
           query: 'sum(holdfast_operator_is_leader)',
           unit: 'none',
           levels: ['red'],
-          words: { 0: ['nobody acts', 'red'], 1: ['acts', 'green'] },
+          words: { 0: ['no leader', 'red'], 1: ['acts', 'green'] },
           none: ['not running, or not scraped', 'red'],
         },
         {
           kind: 'figure',
-          title: 'Looks that fail',
+          title: 'Reconcile errors',
           description:
-            'Share of its looks at objects that ended in an error within the last minutes. They are repeated; its log says why they failed.',
+            'The fraction of reconciles that failed in the last five minutes. Failed reconciles are retried, and the operator logs their errors.',
           width: 6,
           query: `(sum(rate(holdfast_operator_reconcile_total{result="error"}[5m])) or vector(0)) / (sum(rate(holdfast_operator_reconcile_total[5m])) > 0)`,
           unit: 'percentunit',
           decimals: 0,
           levels: ['green', [0.1, 'orange'], [0.5, 'red']],
           words: { 0: ['none', 'green'] },
-          none: ['it looks at nothing', 'gray'],
+          none: ['no reconciles', 'gray'],
         },
         {
           kind: 'figure',
-          title: 'Objects that wait',
+          title: 'Work queue depth',
           description:
-            'Objects that it has yet to look at. More than a few for long: it is too busy.',
+            'The objects that are waiting to be reconciled. If it stays above a few, the operator is overloaded.',
           width: 6,
           query: 'sum(holdfast_operator_workqueue_depth)',
           unit: 'none',
@@ -78,9 +78,9 @@ export const OPERATOR: Dashboard = {
         },
         {
           kind: 'figure',
-          title: 'Clusters that need a person',
+          title: 'Stalled clusters',
           description:
-            'Where it cannot go on alone. The condition `Stalled` says what it lacks, docs/CONDITIONS.md what to do about it.',
+            'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/CONDITIONS.md has the remedy.',
           width: 6,
           query: `sum(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled))`,
           unit: 'none',
@@ -90,8 +90,9 @@ export const OPERATOR: Dashboard = {
         },
         {
           kind: 'table',
-          title: 'Its clusters',
-          description: 'How the operator sees them, those that are not ready on top.',
+          title: 'Clusters',
+          description:
+            'The state of each cluster as the operator reports it. Clusters that are not ready are listed first.',
           width: 24,
           labels: { memorycluster: 'Cluster', namespace: 'Namespace' },
           leastFirst: 'Ready',
@@ -107,15 +108,15 @@ export const OPERATOR: Dashboard = {
               heading: 'Operator',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled)`,
               unit: 'none',
-              words: { 0: ['content', 'transparent'], 1: ['needs a person', 'red'] },
+              words: { 0: ['content', 'transparent'], 1: ['stalled', 'red'] },
             },
             {
-              heading: 'Shards that serve',
+              heading: 'Serving shards',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_shards{ready="true"})`,
               unit: 'none',
             },
             {
-              heading: 'Shards that do not',
+              heading: 'Unavailable shards',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_shards{ready="false"})`,
               unit: 'none',
               levels: ['transparent', [1, 'red']],
@@ -132,75 +133,75 @@ export const OPERATOR: Dashboard = {
       ],
     },
     {
-      title: 'What it does',
+      title: 'Activity',
       panels: [
         graph(
-          'Looks at objects',
+          'Reconciles',
           'ops',
           '{{kind}}: {{result}}',
           `sum by (kind, result) (rate(holdfast_operator_reconcile_total${WINDOW}))`,
-          'How often it compares an object of ours with what it shall be, and how that ended.',
+          'Reconciles per second, by kind and result.',
         ),
         graph(
-          'Time of a look, 99 of 100',
+          'Reconcile duration (p99)',
           's',
           '{{kind}}',
           `histogram_quantile(0.99, sum by (kind, le) (rate(holdfast_operator_reconcile_duration_seconds_bucket${WINDOW})))`,
-          'Looks take long while members or the API server answer slowly.',
+          'Reconciles take longer if members or the API server respond slowly.',
         ),
         graph(
           'Objects written',
           'ops',
           '{{kind}}: {{outcome}}',
           `sum by (kind, outcome) (rate(holdfast_operator_apply_total{outcome!="unchanged"}${WINDOW}))`,
-          'Objects that it made or changed. At rest there are none: a kind that goes on changing is also written by somebody else.',
+          'Objects that the operator created or changed; normally none. If one kind keeps changing, another controller is also writing it.',
         ),
         graph(
-          'Calls of members that failed',
+          'Failed requests to members',
           'ops',
           '{{code}}',
           `sum by (code) (rate(holdfast_operator_member_requests_failed_total${WINDOW}))`,
-          'By why. Some come with each restart of a member; many for long mean a network policy or a certificate.',
+          'Failed admin API requests by error code. A few occur with each member restart. Persistent failures indicate a network policy or certificate problem.',
         ),
         graph(
-          'Requests to the API server',
+          'API server requests',
           'ops',
           '{{method}} {{status}}',
           `sum by (method, status) (rate(holdfast_operator_api_requests_total${WINDOW}))`,
-          '409 is usual: somebody changed an object at the same time. 403: a right is missing in its role.',
+          '409 is normal: another client changed the object at the same time. 403 means that the role of the operator lacks a permission.',
         ),
         graph(
-          'Watches begun again',
+          'Watch restarts',
           'ops',
           '{{kind}}: {{code}}',
           `sum by (kind, code) (rate(holdfast_operator_watch_restarts_total${WINDOW}))`,
-          'The API server ends each after some minutes. Many in a row: the way to it is bad.',
+          'The API server closes each watch after a few minutes. Frequent restarts indicate an unreliable connection to it.',
         ),
       ],
     },
     {
-      title: 'Its process',
+      title: 'Process',
       panels: [
         graph(
           'Memory',
           'bytes',
           '{{instance}}',
           ofProcess('process_resident_memory_bytes'),
-          'The chart gives it 256 MiB; it is ended by the kernel when it needs more than its limit.',
+          'The default memory limit in the chart is 256 MiB. The kernel kills the operator if it exceeds its limit.',
         ),
         graph(
           'Processor',
           'percentunit',
           '{{instance}}',
           ofProcess(`rate(process_cpu_seconds_total${WINDOW})`),
-          'Share of one processor.',
+          'CPU usage as a percentage of one CPU.',
         ),
         graph(
-          'Event loop lag, 99 of 100',
+          'Event loop lag (p99)',
           's',
           '{{instance}}',
           ofProcess('nodejs_eventloop_lag_p99_seconds'),
-          'How long it was too busy to answer. Above some seconds it loses its lease, and another replica acts.',
+          'How long the event loop was blocked. If it is blocked for several seconds, the operator loses its lease and another replica takes over.',
         ),
       ],
     },

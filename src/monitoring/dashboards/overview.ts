@@ -1,26 +1,26 @@
-/** All clusters that one Prometheus knows, the worst on top. */
+/** Defines the Grafana dashboard that lists all clusters in one Prometheus, least healthy first. */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { Column, Dashboard } from './dashboard.ts';
 import { SHARD_STATES, shardStates } from './state.ts';
 
 const CHOSEN = 'namespace=~"$namespace"';
-/** The labels that tell clusters apart. */
+/** The labels that identify a cluster. */
 export const CLUSTER_LABELS = 'namespace, memorycluster';
-/** All that hold a cluster, also one of which no member answers. */
+/** Selects every namespace that has a cluster, even if none of the cluster's members can be scraped. */
 export const NAMESPACES =
   'label_values({__name__=~"holdfast_info|holdfast_operator_memorycluster_ready"}, namespace)';
-/** From a row of a table of clusters to that one. */
+/** The link from a row in a cluster table to that cluster's dashboard. */
 export const TO_CLUSTER = {
-  title: 'Look into it',
+  title: 'Open cluster dashboard',
   url: '/d/holdfast-cluster?var-datasource=${datasource}&var-namespace=${__data.fields.Namespace}&var-memorycluster=${__data.fields.Cluster}&${__url_time_range}',
 };
 const STATES = shardStates(CHOSEN);
 
-/** Columns that are alike for clusters and their shards, told apart by the labels `by`. */
+/** Returns the columns that the cluster and shard tables share, grouped by the labels in `by`. */
 export function usage(by: string, chosen: string): Column[] {
   return [
     {
-      heading: 'Writes wait for',
+      heading: 'Oldest pending write',
       query: `max by (${by}) (holdfast_oldest_uncommitted_seconds{${chosen}})`,
       unit: 's',
       levels: ['transparent', [1, 'orange'], [5, 'red']],
@@ -33,13 +33,13 @@ export function usage(by: string, chosen: string): Column[] {
       levels: ['transparent', [85, 'orange']],
     },
     {
-      heading: 'When it is full',
+      heading: 'When full',
       query: `min by (${by}) (holdfast_eviction_enabled{${chosen}})`,
       unit: 'none',
-      words: { 0: ['refuses writes', 'transparent'], 1: ['deletes keys', 'transparent'] },
+      words: { 0: ['rejects writes', 'transparent'], 1: ['evicts keys', 'transparent'] },
     },
     {
-      heading: 'Room for the log',
+      heading: 'Log free space',
       query: `min by (${by}) (holdfast_log_room_bytes{${chosen}} / holdfast_log_disk_size_bytes{${chosen}})`,
       unit: 'percentunit',
       decimals: 0,
@@ -57,7 +57,7 @@ export function usage(by: string, chosen: string): Column[] {
 export const OVERVIEW: Dashboard = {
   uid: 'holdfast-overview',
   title: 'Holdfast / All clusters',
-  description: 'How all clusters are; a click on one of them leads to its own dashboard.',
+  description: 'The health of all clusters. Click a cluster to open its dashboard.',
   variables: [
     {
       name: 'namespace',
@@ -69,13 +69,13 @@ export const OVERVIEW: Dashboard = {
   links: [{ title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' }],
   rows: [
     {
-      title: 'What is wrong',
+      title: 'Health',
       panels: [
         {
           kind: 'figure',
-          title: 'Shards that take no writes',
+          title: 'Shards unavailable for writes',
           description:
-            'Shards without a primary, or whose primary is in touch with no majority. Look at their members: `kubectl describe memorycluster` says why one does not run.',
+            'Shards that have no primary, or whose primary cannot reach a majority. Run `kubectl describe memorycluster` to see why a member is not running.',
           width: 6,
           query: `count(${STATES} < 2) or vector(0)`,
           unit: 'none',
@@ -84,9 +84,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'figure',
-          title: 'Shards that one more failure stops',
+          title: 'Shards at risk',
           description:
-            'They serve, but a member is missing, and without one more there is no majority. A member that restarts is back in seconds; see to it when this lasts for minutes.',
+            'Shards that are serving but will lose their majority if another member fails. A restarting member returns in seconds; investigate if this lasts for minutes.',
           width: 6,
           query: `count(${STATES} == 2) or vector(0)`,
           unit: 'none',
@@ -95,9 +95,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'figure',
-          title: 'Clusters that need a person',
+          title: 'Stalled clusters',
           description:
-            'The operator cannot go on with them alone. Their condition `Stalled` says what it lacks, docs/CONDITIONS.md what to do about it.',
+            'Clusters on which the operator cannot make progress. The `Stalled` condition has the reason, and docs/CONDITIONS.md has the remedy.',
           width: 6,
           query: `sum(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled{${CHOSEN}}))`,
           unit: 'none',
@@ -107,9 +107,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'figure',
-          title: 'Clusters whose backups fail',
+          title: 'Clusters with failing backups',
           description:
-            'Automatic snapshots that failed or are overdue. `kubectl get snapshots` has the reason.',
+            'Clusters whose automatic snapshots failed or are overdue. Run `kubectl get snapshots` to find the failed ones.',
           width: 6,
           query: `count(max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_backup_healthy{${CHOSEN}}) == 0) or 0 * count(holdfast_operator_is_leader)`,
           unit: 'none',
@@ -119,9 +119,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'table',
-          title: 'Clusters, the worst on top',
+          title: 'Clusters, least healthy first',
           description:
-            'The state is that of the worst shard; memory is that of the fullest member, room that of the fullest disk. Below 15 % of room it is time for larger volumes.',
+            'Each row shows the least healthy shard, the member with the highest memory usage and the fullest disk. Expand the volumes if free space is below 15%.',
           width: 24,
           height: 8,
           labels: { memorycluster: 'Cluster', namespace: 'Namespace' },
@@ -136,14 +136,14 @@ export const OVERVIEW: Dashboard = {
             },
             ...usage(CLUSTER_LABELS, CHOSEN),
             {
-              heading: 'Newest backup',
+              heading: 'Backup age',
               query: `time() - (max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_backup_timestamp_seconds{${CHOSEN}}) > 0)`,
               unit: 's',
               decimals: 0,
               none: ['none', 'transparent'],
             },
             {
-              heading: 'Commands a second',
+              heading: 'Commands per second',
               query: `sum by (${CLUSTER_LABELS}) (rate(holdfast_commands_by_access_total{${CHOSEN}}[$__rate_interval]))`,
               unit: 'ops',
               decimals: 0,
@@ -152,9 +152,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'table',
-          title: 'Alerts that fire',
+          title: 'Firing alerts',
           description:
-            'Those of the chart (`metrics.prometheusRule`); docs/ALERTS.md says what to do about each. No data: none fires.',
+            'The alerts from the chart (`metrics.prometheusRule`). docs/ALERTS.md has a runbook for each. No data means that no alert is firing.',
           width: 24,
           height: 5,
           labels: {
@@ -177,12 +177,12 @@ export const OVERVIEW: Dashboard = {
       ],
     },
     {
-      title: 'Load and speed',
+      title: 'Throughput and latency',
       panels: [
         {
           kind: 'graph',
           title: 'Commands',
-          description: 'Commands that all members of a cluster run in a second.',
+          description: 'Commands per second across all members of each cluster.',
           width: 12,
           unit: 'ops',
           queries: [
@@ -194,9 +194,9 @@ export const OVERVIEW: Dashboard = {
         },
         {
           kind: 'graph',
-          title: 'Wait of a write, 99 of 100',
+          title: 'Commit latency (p99)',
           description:
-            'Until a write is on disk in a majority, which its reply waits for. Slow disks or a slow network between zones show here first.',
+            'The time until a write is on disk on a majority of the members; the reply waits for this. Slow disks or a slow network between zones show here first.',
           width: 12,
           unit: 's',
           queries: [
@@ -210,7 +210,7 @@ export const OVERVIEW: Dashboard = {
           kind: 'graph',
           title: 'Error replies',
           description:
-            'Commands answered with an error. What kind they are stands in the dashboard of the cluster; MOVED is how clients find the right shard.',
+            'Error replies per second, excluding MOVED redirects. The cluster dashboard shows them by error prefix.',
           width: 12,
           unit: 'ops',
           queries: [
@@ -224,7 +224,7 @@ export const OVERVIEW: Dashboard = {
           kind: 'graph',
           title: 'Elections',
           description:
-            'New terms of shards in the last five minutes. One comes with each update and each lost node; many in a row mean members that are too busy, or a bad network.',
+            'New Raft terms in the last five minutes. Each rolling update and each node failure causes one. Frequent elections indicate overloaded members or network problems.',
           width: 12,
           unit: 'none',
           queries: [

@@ -1,4 +1,4 @@
-/** Dashboards as Grafana's JSON (schema 39: Grafana 11 and newer, and 10 reads it). */
+/** Renders dashboards as Grafana JSON, in schema version 39 (Grafana 11 and later; Grafana 10 can also read it). */
 import type {
   Column,
   Dashboard,
@@ -16,7 +16,7 @@ import type {
 } from './dashboard.ts';
 
 const SOURCE = { type: 'prometheus', uid: '${datasource}' };
-const UNKNOWN: Word = ['nothing known', 'gray'];
+const UNKNOWN: Word = ['no data', 'gray'];
 const EMPTY: Word = ['–', 'transparent'];
 const COLUMNS = 24;
 const HEIGHTS = { figure: 4, graph: 8, bands: 8, table: 7 };
@@ -70,7 +70,7 @@ function variable({ name, label, query, several }: Variable): object {
     label,
     datasource: SOURCE,
     query,
-    // Asked again when the time changes, in alphabetical order.
+    // Refresh when the time range changes, and sort alphabetically.
     refresh: 2,
     sort: 1,
     hide: 0,
@@ -94,7 +94,7 @@ function annotation({ name, query, text }: Mark): object {
   };
 }
 
-/** Panels from left to right, below the title of their row. */
+/** Lays out the panels from left to right below the title of their row. */
 function placed(rows: readonly Row[]): object[] {
   const all: object[] = [];
   const place = (panel: object, x: number, y: number, w: number, h: number): void => {
@@ -181,7 +181,7 @@ function target({ query, name }: Query, index: number, kind: object): object {
   return { refId: refId(index), datasource: SOURCE, expr: query, legendFormat: name, ...kind };
 }
 
-/** Rates then look back far enough for several answers. */
+/** Sets the minimum interval, so that rate windows span several scrapes. */
 function pace({ interval }: Graph): object {
   return interval === undefined ? {} : { interval };
 }
@@ -245,7 +245,7 @@ function table({ labels, columns, leastFirst, link }: Table): object {
       target({ query, name: heading }, index, { instant: true, format: 'table' }),
     ),
     transformations: [
-      // What was asked at different moments belongs together all the same.
+      // Drop the timestamps, so that results from slightly different times merge into one row.
       { id: 'filterFieldsByName', options: { exclude: { names: ['Time'] } } },
       { id: 'merge', options: {} },
       {

@@ -1,20 +1,20 @@
-/** How shards are, in one number each: what stands at the top of the dashboards. */
+/** Builds the PromQL that summarizes the health of each shard as one number, for the top row of the dashboards. */
 import type { Words } from './dashboard.ts';
 
-/** The worse, the less. */
+/** A lower value is less healthy. */
 export const SHARD_STATES: Words = {
   0: ['no primary', 'red'],
   1: ['no majority: writes wait', 'red'],
-  2: ['one more failure and writes stop', 'orange'],
+  2: ['at risk: no spare voter', 'orange'],
   3: ['serves', 'green'],
 };
 
 const SHARD = 'namespace, memorycluster, shard';
 
 /**
- * The state of each shard that `labels` select. A primary counts for a minute, as two members that hand over are not
- * asked at the same moment. Where no member answers, the operator's word counts; members of an older version do not say
- * who votes.
+ * Returns PromQL for the state of each shard that `labels` selects. A primary counts for one minute, because the two
+ * members of a switchover are scraped at different times. If no member can be scraped, the operator's metric is used.
+ * Members of an older version do not export voter counts.
  */
 export function shardStates(labels: string): string {
   const leases = `max by (${SHARD}) (max_over_time(holdfast_lease_valid{${labels}}[1m]))`;

@@ -52,7 +52,7 @@ const STATUS: MemberStatus = {
   seed: null,
 };
 
-/** Keeps what it was asked, and answers what the test says. */
+/** A fake handler that records its calls and returns the answer that the test sets. */
 class Recorder implements AdminHandler {
   readonly calls: [string, unknown][] = [];
   answer: Answer<never> | null = null;
@@ -163,7 +163,7 @@ const SETTINGS = {
   parameters: { timeout: '300' },
 };
 
-test('every call reaches the handler with its body, and its answer comes back', async () => {
+test("every request reaches the handler with its body, and the handler's answer is returned", async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   expect(await ask('GET', '/v1/status')).toEqual({ status: 200, json: STATUS });
@@ -205,7 +205,7 @@ test('every call reaches the handler with its body, and its answer comes back', 
   ]);
 });
 
-test('a piece of a snapshot file is sent as it comes; what fails on the way breaks the connection', async () => {
+test('a snapshot chunk is streamed, and an error during streaming closes the connection', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   expect((await ask('POST', '/v1/checkpoint', {})).json).toEqual({ index: 21 });
@@ -242,7 +242,7 @@ test('a piece of a snapshot file is sent as it comes; what fails on the way brea
   expect(handler.calls).toHaveLength(calls);
 });
 
-test('what a shard is to begin with comes in pieces, as it is, and is asked for until it is held', async () => {
+test('an initial snapshot is uploaded in raw chunks and polled until it is stored', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   expect(await ask('PUT', '/v1/seed?offset=9', '{not json')).toEqual({ status: 200, json: {} });
@@ -266,7 +266,7 @@ test('fields that this version does not know are ignored', async () => {
   expect(handler.calls).toEqual([['handOver', { configIndex: 1, term: 1 }]]);
 });
 
-test('a body in the wrong form is refused with the field and the rule, and does not reach the handler', async () => {
+test('a malformed body is rejected with the field and the rule, and does not reach the handler', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   const [voter] = RECORD.voters;
@@ -356,7 +356,7 @@ test('a body in the wrong form is refused with the field and the rule, and does 
   expect(handler.calls).toEqual([]);
 });
 
-test('refusals travel with their status, error and details', async () => {
+test('a refusal is returned with its status, error and details', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   handler.answer = {
@@ -373,7 +373,7 @@ test('refusals travel with their status, error and details', async () => {
   });
 });
 
-test('a failure of the handler is 500 with its message, and the server goes on', async () => {
+test('a handler error returns 500 with its message, and the server keeps running', async () => {
   const handler = new Recorder();
   const ask = await start(handler);
   handler.fail = new Error('disk on fire');
@@ -433,7 +433,7 @@ function askTls(
   });
 }
 
-test("only this cluster's operator is answered; certificates reload without a restart", async () => {
+test("only this cluster's operator has full access, and certificates reload without a restart", async () => {
   const member = `holdfast://${CLUSTER}/member`;
   const directory = writeTls(await issue(ca, [member]));
   cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
@@ -463,7 +463,7 @@ test("only this cluster's operator is answered; certificates reload without a re
   const forged = await issue(await makeCa('forger'), [`holdfast://${CLUSTER}/operator`]);
   await expect(askTls(port, { leaf: forged })).rejects.toThrow(/unknown ca|ECONNRESET|hang up/);
 
-  // the CA is rotated: the old one's operator is no longer trusted, the new one's is
+  // After the CA is rotated, only operator certificates from the new CA are trusted.
   const rotated = await makeCa('rotated');
   writeTls(await issue(rotated, [member]), directory);
   expect(tls.poll()).toBe(true);

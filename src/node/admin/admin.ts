@@ -1,9 +1,9 @@
 /**
- * The admin API over HTTPS, for the operator of this cluster, and what concerns backups for its courier too. Who
- * that is, the certificate's URI says (`holdfast://<clusterId>/operator` or `/courier`), not just a chain to the
- * cluster's CA.
+ * Serves a member's admin API over HTTPS. The cluster's operator can call every route, and a backup job can call the
+ * backup routes. The URI in the client certificate identifies the caller (`holdfast://<clusterId>/operator` or
+ * `/courier`); a chain to the cluster's CA is not enough.
  *
- * Every answer is JSON, but for pieces of snapshot files; a refusal is `{error: <CamelCase>, message, …}`.
+ * Every response is JSON, except for chunks of snapshot files. An error response is `{error: <CamelCase>, message, …}`.
  */
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
@@ -15,7 +15,7 @@ import type { AdminHandler } from './handler.ts';
 import { createServer as createHttpServer } from './http.ts';
 import { failure, type Question, type Reply, ROUTES, splitPath } from './routes.ts';
 
-/** Certificates that may change while running; `#node/net`'s `TlsFiles` is one. */
+/** Certificates that can change at run time. `TlsFiles` in `#node/net` implements this interface. */
 export interface AdminTls {
   readonly current: AdminTlsMaterial;
   onChange(listener: (material: AdminTlsMaterial) => void): () => void;
@@ -31,11 +31,11 @@ export interface AdminServerOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Whose operator may ask. */
+  /** The cluster whose operator is authorized. */
   readonly clusterId: string;
-  /** null: plain HTTP without proof of identity; for tests. */
+  /** Null serves plain HTTP without authentication, for tests. */
   readonly tls: AdminTls | null;
-  /** Default 4 MiB: 200 users with long access strings. */
+  /** Defaults to 4 MiB, which fits 200 users with long access strings. */
   readonly maxBodyBytes?: number;
 }
 
@@ -113,7 +113,7 @@ export class AdminServer {
       reply = failure(500, 'Internal', error instanceof Error ? error.message : String(error));
     }
     if (response.destroyed) return;
-    // what is left of a body that was too large must not be read as the next request
+    // The rest of an oversized body must not be parsed as the next request.
     if (!request.complete) response.setHeader('connection', 'close');
     if ('octets' in reply) {
       await sendOctets(response, reply.sizeBytes, reply.octets);
@@ -130,7 +130,7 @@ export class AdminServer {
     const route = Object.hasOwn(methods, method) ? methods[method] : null;
     const refusal = this.#identityRefusal(request, route?.forCourier === true);
     if (refusal !== null) return refusal;
-    if (!Object.hasOwn(ROUTES, path)) return failure(404, 'NotFound', `no ${path} here`);
+    if (!Object.hasOwn(ROUTES, path)) return failure(404, 'NotFound', `unknown path ${path}`);
     if (route === null) {
       const allowed = Object.keys(methods).join(', ');
       return failure(405, 'MethodNotAllowed', `${path} takes ${allowed}, not ${method}`);
@@ -139,7 +139,7 @@ export class AdminServer {
     if (route.body === 'none') return route.answer(this.#handler, question);
     const maxBytes = this.#options.maxBodyBytes ?? 4 * 1024 * 1024;
     const octets = await readBody(request, maxBytes);
-    if (octets === null) return failure(413, 'TooLarge', `a body has at most ${maxBytes} bytes`);
+    if (octets === null) return failure(413, 'TooLarge', `the body exceeds ${maxBytes} bytes`);
     if (route.body === 'octets') return route.answer(this.#handler, { ...question, octets });
     let json: unknown;
     try {
@@ -155,7 +155,7 @@ export class AdminServer {
     if (tls === null) return null;
     const certificate = (request.socket as TLSSocket).getPeerX509Certificate();
     const operator = `holdfast://${clusterId}/operator`;
-    // every name that Node would have to quote is none of ours, so a split is enough once there is none
+    // Node quotes names with special characters, and no valid name has any. Without quotes, a plain split is safe.
     const text = certificate?.subjectAltName ?? '';
     const names = text.includes('"') ? [] : text.split(', ');
     if (names.includes(`URI:${operator}`)) return null;
@@ -164,7 +164,7 @@ export class AdminServer {
   }
 }
 
-/** The body, or null when it is larger than `maxBytes`. Rejects when the client goes away. */
+/** Reads the body, or returns null if it exceeds `maxBytes`. Rejects if the client disconnects. */
 async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let bytes = 0;
@@ -176,7 +176,7 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buf
   return Buffer.concat(chunks);
 }
 
-/** Sends what comes as fast as the client takes it. What fails on the way breaks the connection. */
+/** Streams `octets` to the client with backpressure. An error during streaming closes the connection. */
 async function sendOctets(
   response: ServerResponse,
   sizeBytes: number,

@@ -1,7 +1,6 @@
 /**
- * What comes with admin requests: JSON whose form is checked here, field by field, so that whoever sent it
- * reads which field is wrong and why. Fields that this version does not know are ignored: the operator
- * may be newer.
+ * Validates the JSON bodies of admin requests field by field, so that an error names the field and the rule. Unknown
+ * fields are ignored, because the operator may be newer than the member.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type {
@@ -17,7 +16,7 @@ import type {
   UserSettings,
 } from './handler.ts';
 
-/** A body in the right form, or every way in which it is not. */
+/** A valid body, or all of its validation errors. */
 export type Body<T> = { readonly value: T } | { readonly problems: readonly string[] };
 
 const ID = /^[0-9a-f]{16}$/;
@@ -28,7 +27,7 @@ const HOST = /^[A-Za-z0-9.:_-]{1,253}$/;
 const HOST_RULE = 'a host name or address';
 const KINDS = ['data', 'log'] as const;
 
-/** Bytes of a file that go over the admin API at a time. */
+/** The maximum number of file bytes in one admin request or response. */
 const MAX_PIECE_BYTES = 4 * 1024 * 1024;
 const MAX_MEMBERS = 1024;
 const MAX_USERS = 200;
@@ -182,7 +181,7 @@ export function recoverBody(json: unknown): Body<RecoverRequest> {
   return problems.length > 0 ? { problems } : { value: request };
 }
 
-/** Which part of a file is asked for. */
+/** Parses the byte range of a file from the query string. */
 export function pieceQuery(
   query: URLSearchParams,
 ): Body<{ readonly offset: number; readonly bytes: number }> {
@@ -196,14 +195,14 @@ export function pieceQuery(
   return problems.length > 0 ? { problems } : { value: piece };
 }
 
-/** What is no number stays a text, and is refused by who wants one. */
+/** Converts numeric values. Other values stay strings, which a numeric field then rejects. */
 function numbersOf(query: URLSearchParams): Record<string, unknown> {
   return Object.fromEntries(
     [...query].map(([name, value]) => [name, /^\d{1,15}$/.test(value) ? Number(value) : value]),
   );
 }
 
-/** Reads the fields of one JSON object; what is wrong goes to `problems`, with its path. */
+/** Reads the fields of one JSON object, and appends each error with its path to `problems`. */
 class Fields {
   readonly #object: Readonly<Record<string, unknown>>;
   readonly #path: string;

@@ -1,4 +1,4 @@
-/** What happens to a member, as log lines: an event and its fields, no user data but the key of a conflict. */
+/** Logs a member's events with structured fields. The only user data that it logs is the key of a conflict. */
 import type { Logger } from 'pino';
 import { latin1 } from '#base/bytes.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
@@ -35,12 +35,12 @@ export function logMemberEvents(log: Logger): MemberEvents {
     memberTooOld: (memberId) =>
       log.error(
         { memberId },
-        'a member of an older version does not read the log: start a newer one',
+        'a member runs an older version that cannot read the log; upgrade it',
       ),
     webRequestRefused: (address) =>
       log.warn({ address }, 'possible attack: POST or Host: as a command; connection closed'),
     outdated: () =>
-      log.error('the shard goes on in a later generation without this member, which starts anew'),
-    userRefused: (message) => log.error({ reason: message }, 'user left out'),
+      log.error('the shard was recovered without this member; restarting with an empty disk'),
+    userRefused: (message) => log.error({ reason: message }, 'ignoring an unsupported user'),
   };
 }

@@ -1,38 +1,41 @@
 /**
- * The admin API as the node's other half sees it: what the operator may ask of one member. `admin.ts`
- * carries it over mTLS HTTP and has checked every body's form before it calls.
+ * Declares the admin API of a member: its request and response types, and the handler interface that implements them.
+ * `admin.ts` serves it over mTLS HTTP and validates each body before it calls the handler.
  *
- * Refusals are values with the HTTP status that they travel under: 400 the request can never be right,
- * 404 there is no such thing, 409 it does not fit the member's present state, 503 try again later.
+ * A refusal is a return value with an HTTP status: 400 for an invalid request, 404 for a missing object, 409 for a
+ * conflict with the member's current state, and 503 for a request that can be retried later.
  */
 import type { MovesStatus } from '#node/shard/slots/migration.ts';
 
-/** GET /v1/status. Numbers that change all the time are in metrics, not here. */
+/** The response of GET /v1/status. Continuously changing numbers are in the metrics instead. */
 export interface MemberStatus {
   readonly member: string;
   /** 16 lower-case hexadecimal digits. */
   readonly memberId: string;
-  /** '' before bootstrap when the certificate names none either. */
+  /** '' before bootstrap, unless the member's data is damaged and its certificate names the cluster. */
   readonly clusterId: string;
   readonly shard: string;
   readonly kind: 'data' | 'log';
-  /** Version of the node's program. */
+  /** The version of the node program. */
   readonly version: string;
   /** This disk belongs to a shard. */
   readonly formed: boolean;
-  /** What it keeps of that for life; null before. */
+  /** The shard's bootstrap record, which the disk keeps permanently; null before bootstrap. */
   readonly record: BootstrapRecord | null;
-  /** The member cannot open its data. It neither votes nor serves until it is told to set the data aside. */
+  /** Set if the member cannot open its data. It neither votes nor serves until a request archives the data. */
   readonly damage: { readonly code: string; readonly message: string } | null;
   readonly disk: {
-    /** This disk has ever belonged to a shard, even if its log was set aside since. */
+    /** This disk belonged to a shard at some time, even if its log was archived since. */
     readonly everFormed: boolean;
     readonly healthy: boolean;
     readonly freeBytes: number;
     readonly totalBytes: number;
   };
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
-  /** It votes, has caught up and has room. Stricter than `/readyz`, which a primary passes with a full disk. */
+  /**
+   * The member votes, has caught up and has free disk space. Unlike this, `/readyz` passes on a primary with a full
+   * disk.
+   */
   readonly ready: boolean;
   readonly term: number;
   /** memberId of the known leader, or ''. */
@@ -41,35 +44,35 @@ export interface MemberStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
-  /** Of the entry {@link lastIndex}; 0 when there is none. */
+  /** The term of the entry at {@link lastIndex}; 0 if there is none. */
   readonly lastTerm: number;
   readonly configIndex: number;
   /** memberIds. */
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** What a leader knows of every other voter and learner; empty on others. */
+  /** On the leader, the state of every other voter and learner. Empty on other members. */
   readonly followers: readonly FollowerStatus[];
-  /** `0-5460` each. */
+  /** Slot ranges, such as `0-5460`. */
   readonly slots: readonly string[];
   readonly settingsRevision: number;
-  /** Users of these settings that are left out, and why. */
+  /** The users in the applied settings that the member ignores, with the reason for each. */
   readonly refusedUsers: readonly { readonly name: string; readonly message: string }[];
-  /** A majority of voters has been heard from within an election timeout. */
+  /** A majority of the voters was reachable within the last election timeout. */
   readonly quorum: boolean;
   readonly keys: number;
-  /** Of these, how many are in other databases than 0. */
+  /** How many of {@link keys} are in databases other than 0. */
   readonly furtherKeys: number;
   readonly memoryBytes: number;
   readonly maxmemoryBytes: number;
-  /** Where clients are told to find this member; '' when they are not told of it. */
+  /** The host that is advertised to clients for this member; '' if the member is not advertised. */
   readonly clientHost: string;
   /** RFC 3339 times; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
-  /** Slots that move between this shard and others, as its primary knows; null elsewhere. */
+  /** On the primary, the slot migrations to and from this shard. Null on other members. */
   readonly moves: MovesStatus | null;
-  /** The shard takes no slots any more. */
+  /** The shard no longer accepts slots. */
   readonly retired: boolean;
-  /** What its shard is to begin with; null when it holds nothing, and once it belongs to a shard. */
+  /** The stored initial snapshot; null if there is none or the member already belongs to a shard. */
   readonly seed: HeldSeed | null;
   readonly lastFailover?: {
     readonly cause: string;
@@ -80,11 +83,13 @@ export interface MemberStatus {
 
 export interface FollowerStatus {
   readonly memberId: string;
-  /** The newest name that this memberId was heard under; '' when unknown. */
+  /** The last known name of this memberId; '' if it is unknown. */
   readonly name: string;
-  /** In touch, and all that the leader has was sent to it. */
+  /** The follower is reachable, and the leader has sent it every entry. */
   readonly caughtUp: boolean;
-  /** It has not got what it acknowledged before: its disk was set back, and it counts for nothing. */
+  /**
+   * The follower lost entries that it had acknowledged, because its disk was rolled back. It counts toward no majority.
+   */
   readonly lostLog: boolean;
 }
 
@@ -96,7 +101,7 @@ export interface BootstrapVoter {
   readonly peerPort: number;
 }
 
-/** POST /v1/bootstrap: what a new shard is, fixed for ever. */
+/** The body of POST /v1/bootstrap: the immutable definition of a new shard. */
 export interface BootstrapRecord {
   readonly clusterId: string;
   readonly shard: string;
@@ -106,23 +111,23 @@ export interface BootstrapRecord {
   readonly voters: readonly BootstrapVoter[];
   /** Inclusive ranges, ascending and disjoint; empty for a shard that gets its slots by migration. */
   readonly slots: readonly (readonly [number, number])[];
-  /** What the shard begins with; absent: with nothing. */
+  /** The initial snapshot of the shard. If it is absent, the shard starts empty. */
   readonly seed?: { readonly digest: string };
 }
 
-/** One line of PUT /v1/peers: where a member can be found. Only a hint. */
+/** One item of PUT /v1/peers: the address of a member. It is only a hint. */
 export interface PeerHint {
   readonly name: string;
   readonly shard: string;
-  /** Absent until the member has told it. */
+  /** Absent until the member has reported it. */
   readonly memberId?: string;
   readonly kind: 'data' | 'log';
   readonly host: string;
-  /** The IP address at which it is now, while names may lead to where it was. */
+  /** The member's current IP address. DNS may still resolve to its previous address. */
   readonly address?: string;
   readonly peerPort: number;
   readonly clientPort: number;
-  /** Where clients find the member; absent: at `host`. */
+  /** The host that clients use for the member. Defaults to `host`. */
   readonly clientHost?: string;
 }
 
@@ -142,17 +147,18 @@ export interface SettingsRequest {
   readonly parameters: Readonly<Record<string, string>>;
 }
 
-/** POST /v1/hand-over: refused when `configIndex` or `term` is no longer the member's. */
+/** The body of POST /v1/hand-over, which starts a switchover. Refused if `configIndex` or `term` is stale. */
 export interface HandOverRequest {
   readonly configIndex: number;
   readonly term: number;
-  /** memberId; absent: the voter that is furthest. */
+  /** The memberId of the new primary. Defaults to the most up-to-date voter. */
   readonly target?: string;
 }
 
 /**
- * POST /v1/membership: one member in, up or out, planned from this configuration and term; answered when it is
- * committed. Refused as Raft says, `StaleTerm` besides.
+ * The body of POST /v1/membership, which adds, promotes or removes one member. `configIndex` and `term` identify the
+ * state that the change was planned from. The response is sent when the change is committed. It is refused with the
+ * reasons of Raft, or with `StaleTerm`.
  */
 export interface MembershipRequest {
   readonly change: 'add-learner' | 'promote' | 'remove';
@@ -162,10 +168,12 @@ export interface MembershipRequest {
 }
 
 /**
- * POST /v1/set-aside: this member is to give its memberId up and start again with an empty disk. `removed`: the
- * committed configuration at `configIndex` names it no more. A leader stops sending to whom it removes, so a
- * member cannot read that in its own log. `lost-log`: see {@link FollowerStatus.lostLog}. `damaged`: see
- * {@link MemberStatus.damage}.
+ * The body of POST /v1/set-aside, which makes this member archive its data, give up its memberId and restart with an
+ * empty disk. The reasons are:
+ * - `removed`: the committed configuration at `configIndex` no longer includes the member. A leader stops replicating
+ *   to a member that it removes, so the member cannot learn this from its own log.
+ * - `lost-log`: see {@link FollowerStatus.lostLog}.
+ * - `damaged`: see {@link MemberStatus.damage}.
  */
 export interface SetAsideRequest {
   readonly memberId: string;
@@ -175,8 +183,8 @@ export interface SetAsideRequest {
 }
 
 /**
- * POST /v1/recover: a person says that a majority of the shard is lost for good, and that it is to go on with this
- * member. Names the last entry of its log; answered when it leads.
+ * The body of POST /v1/recover, with which an administrator forces a shard that permanently lost its majority to
+ * continue with this member. It names the member's last log entry. The response is sent when the member is the leader.
  */
 export interface RecoverRequest {
   readonly clusterId: string;
@@ -184,16 +192,16 @@ export interface RecoverRequest {
   readonly memberId: string;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Milliseconds since the Unix epoch. Of two orders for different members the later counts. */
+  /** Milliseconds since the Unix epoch. If two requests name different members, the later request wins. */
   readonly orderedMs: number;
-  /** What the shard owns by what the others say: inclusive ranges, ascending and disjoint. */
+  /** The shard's slots according to the other shards: inclusive ranges, ascending and disjoint. */
   readonly slots: readonly (readonly [number, number])[];
 }
 
 /**
- * PUT /v1/moves: as far as this shard owns these slots they are to go to those shards. Takes the place of what was
- * asked for before, and is forgotten with the primary: to be asked again at every look. What is on its way is not
- * stopped.
+ * The body of PUT /v1/moves: the slots to migrate to each target shard, to the extent that this shard owns them. It
+ * replaces the previous request. It does not survive a failover, so the operator repeats it on every reconcile. It does
+ * not stop a migration in progress.
  */
 export interface MovesRequest {
   readonly to: readonly {
@@ -203,7 +211,7 @@ export interface MovesRequest {
   }[];
 }
 
-/** A snapshot file that is whole and durable. */
+/** A complete, durable snapshot file. */
 export interface SnapshotFile {
   /** The last log entry that it covers, and that entry's term. */
   readonly index: number;
@@ -211,31 +219,31 @@ export interface SnapshotFile {
   readonly sizeBytes: number;
 }
 
-/** A part of a file, as it comes from the disk. */
+/** A chunk of a file, streamed from disk. */
 export interface Piece {
   readonly sizeBytes: number;
   readonly octets: AsyncIterable<Uint8Array>;
 }
 
-/** The content of a snapshot file that a shard is to begin with. */
+/** Describes the content of a shard's initial snapshot. */
 export interface Seed {
   readonly digest: string;
   readonly records: number;
 }
 
 export interface HeldSeed extends Seed {
-  /** memberIds that it is for. */
+  /** The memberIds of the voters that the snapshot was created for. */
   readonly voters: readonly string[];
 }
 
-/** It is not durable yet. */
+/** The progress of verifying an initial snapshot that is not durable yet. */
 export interface SeedCheck {
   readonly checkedBytes: number;
 }
 
 export interface Refusal {
   readonly status: 400 | 404 | 409 | 503;
-  /** A stable word in CamelCase: `NotPrimary`, `StaleConfig`. */
+  /** A stable CamelCase code, such as `NotPrimary` or `StaleConfig`. */
   readonly error: string;
   readonly message: string;
   /** More fields of the JSON answer, such as `primary`. */
@@ -244,15 +252,15 @@ export interface Refusal {
 
 export type Answer<T> = { readonly ok: T } | { readonly refusal: Refusal };
 
-/** GET /v1/slot-sizes: what the keys of each slot take. */
+/** The response of GET /v1/slot-sizes: the memory that the keys of each slot use. */
 export interface SlotSizes {
-  /** For each of the 16384 slots, in their order. */
+  /** One value for each of the 16384 slots, in slot order. */
   readonly bytes: readonly number[];
-  /** What all keys take by the count that `maxmemory` goes by: how far the sum is off tells how good they are. */
+  /** The memory of all keys as counted for `maxmemory`. Its difference from the sum of `bytes` shows their accuracy. */
   readonly memoryBytes: number;
 }
 
-/** They are being looked at: to be asked again. */
+/** The slot sizes are still being measured; the caller must poll again. */
 export interface SlotSizesProgress {
   readonly measuredPercentage: number;
 }
@@ -261,15 +269,15 @@ export interface SlotSizesProgress {
 export interface AdminHandler {
   status(): MemberStatus;
   bootstrap(record: BootstrapRecord): Promise<Answer<Record<string, never>>>;
-  /** A disk that belongs to no shard joins the one of this record, which does not name it. */
+  /** Makes an unformed member join the shard of `record`. The record must not list the member as a voter. */
   join(record: BootstrapRecord): Promise<Answer<Record<string, never>>>;
   changeMembership(request: MembershipRequest): Promise<Answer<{ readonly index: number }>>;
   setAside(request: SetAsideRequest): Promise<Answer<Record<string, never>>>;
   recover(request: RecoverRequest): Promise<Answer<Record<string, never>>>;
   putMoves(request: MovesRequest): Promise<Answer<Record<string, never>>>;
-  /** A shard without slots takes none any more, and others hear that it is gone. */
+  /** Retires a shard that has no slots: it stops accepting slots, and the other shards learn that it is gone. */
   retire(): Promise<Answer<Record<string, never>>>;
-  /** To be asked until the answer has the sizes. */
+  /** The caller polls until the answer contains the sizes. */
   slotSizes(): Promise<Answer<SlotSizes | SlotSizesProgress>>;
   putPeers(peers: readonly PeerHint[]): Promise<Answer<Record<string, never>>>;
   putSettings(
@@ -277,12 +285,12 @@ export interface AdminHandler {
   ): Promise<Answer<{ readonly revision: number; readonly index: number }>>;
   handOver(request: HandOverRequest): Promise<Answer<{ readonly refusedWriteMs: number }>>;
   digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>>;
-  /** Has a snapshot made; files that cover `index` have all that was acknowledged before. */
+  /** Requests a snapshot. A file that covers `index` contains every write that was acknowledged before the call. */
   checkpoint(): Promise<Answer<{ readonly index: number }>>;
   snapshots(): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
-  /** The next piece of what the shard is to begin with; offset 0 begins anew. */
+  /** Stores the next chunk of the initial snapshot. Offset 0 restarts the upload. */
   putSeed(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
-  /** All of it was sent; to be asked until the answer is what it holds. */
+  /** Completes the upload. The caller polls until the answer describes the stored snapshot. */
   finishSeed(sizeBytes: number): Promise<Answer<Seed | SeedCheck>>;
 }

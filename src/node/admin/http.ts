@@ -1,5 +1,5 @@
 /**
- * The HTTP server of Node without what an `import` of `node:http` loads too: clients for `fetch` and `WebSocket`,
- * which cost each thread a tenth of a second of processor time at its start, and memory for good.
+ * Exports Node's HTTP server without importing `node:http`. An import also loads the `fetch` and `WebSocket` clients,
+ * which cost each thread 0.1 s of CPU time at startup and memory that is never freed.
  */
 export const { createServer } = process.getBuiltinModule('node:http');

@@ -1,6 +1,6 @@
 /**
- * The admin API of one member: what `admin.ts` carries over HTTP, done on the member that runs here. Before
- * bootstrap there is no member, only a disk with a memberId; forming is the wiring's part.
+ * Implements the admin API for the member in this process; `admin.ts` serves it over HTTP. Before bootstrap there is no
+ * member, only a disk with a memberId. The server code creates the member through {@link NodeFacts.form}.
  */
 import { generationOf } from '#base/generation.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
@@ -29,16 +29,16 @@ import type {
 } from './handler.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
-/** Keeps what a shard is to begin with until there is the shard. */
+/** Stores the initial snapshot until the shard is formed. */
 export interface SeedKeeper {
   readonly held: HeldSeed | null;
   put(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;
   finish(sizeBytes: number): Promise<Answer<Seed | SeedCheck>>;
-  /** Why this member cannot begin as the record says; null when it can. */
+  /** Returns why the stored snapshot does not match `record`, or null if it matches. */
   misfit(record: BootstrapRecord): string | null;
 }
 
-/** What the wiring knows and does. */
+/** The state and operations that the node's server code provides to the admin API. */
 export interface NodeFacts {
   readonly name: string;
   readonly memberId: string;
@@ -64,19 +64,19 @@ export interface NodeFacts {
     readonly freeBytes: number;
     readonly totalBytes: number;
   };
-  /** Where clients are told to find this member; '' when they are not told of it. */
+  /** The host that is advertised to clients for this member; '' if the member is not advertised. */
   readonly clientHost: string;
   /** RFC 3339; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
-  /** A majority of voters was heard from within an election timeout. */
+  /** A majority of the voters was reachable within the last election timeout. */
   readonly quorum: boolean;
   monotonicMs(): number;
-  /** Keeps `record` for life, synced, and starts the member. */
+  /** Stores `record` permanently, syncs it and starts the member. */
   form(record: BootstrapRecord): Promise<void>;
   keepPeers(peers: readonly PeerHint[]): Promise<void>;
-  /** Gives the memberId up for ever; the process ends. */
+  /** Archives the data, gives up the memberId permanently and exits the process. */
   setAside(): void;
-  /** Bytes of a snapshot file, read without blocking; throws when it is gone or damaged. */
+  /** Reads bytes of a snapshot file without blocking. Throws if the file is missing or damaged. */
   readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array>;
   /** The name of a member of this shard, '' when unknown. */
   nameOf(memberId: string): string;
@@ -85,7 +85,7 @@ export interface NodeFacts {
 const NOT_FORMED: Refusal = {
   status: 409,
   error: 'NotFormed',
-  message: 'this disk belongs to no shard yet',
+  message: 'this member does not belong to a shard yet',
 };
 
 const NO_SEEDS = refuse('AlreadyFormed', 'this disk belongs, or belonged, to a shard');
@@ -93,7 +93,7 @@ const NO_SEEDS = refuse('AlreadyFormed', 'this disk belongs, or belonged, to a s
 export class MemberAdmin implements AdminHandler {
   readonly #facts: NodeFacts;
   #survey: SlotSurvey | null = null;
-  /** Damaged data was set aside, and the process is about to exit. */
+  /** Damaged data was archived, and the process is about to exit. */
   #isRestarting = false;
 
   constructor(facts: NodeFacts) {
@@ -186,7 +186,7 @@ export class MemberAdmin implements AdminHandler {
         term: raft.term,
       });
     }
-    const message = 'this member leads no more; the change may or may not be made';
+    const message = 'this member is no longer the leader; the change may or may not be committed';
     return { refusal: { status: 503, error: 'OutcomeUnknown', message } };
   }
 
@@ -201,7 +201,7 @@ export class MemberAdmin implements AdminHandler {
       return refuse('WrongMember', `this member is ${memberId}, not ${request.memberId}`);
     }
     if (member === null) {
-      if (this.#isRestarting) return refuse('Restarting', 'the data is already being set aside');
+      if (this.#isRestarting) return refuse('Restarting', 'the data is already being archived');
       this.#isRestarting = true;
       this.#facts.setAside();
       return { ok: {} };
@@ -210,17 +210,19 @@ export class MemberAdmin implements AdminHandler {
       return refuse('NotDamaged', 'the data of this member is intact');
     const { raft } = member;
     if (generationOf(request.term) > generationOf(raft.term)) {
-      // the shard goes on without the members that it had, whatever they say
+      // The shard was recovered into a new generation, so this member's own state is irrelevant.
       this.#facts.setAside();
       return { ok: {} };
     }
-    if (raft.role === 'leader') return refuse('Leads', 'this member leads its shard');
+    if (raft.role === 'leader') return refuse('Leads', 'this member is the leader of its shard');
     if (request.term < raft.term) {
-      return refuse('StaleTerm', `term ${raft.term} is known here`, { term: raft.term });
+      return refuse('StaleTerm', `the request is stale: this member is in term ${raft.term}`, {
+        term: raft.term,
+      });
     }
     if (request.reason === 'removed' && knowsBetter(member, request)) {
       const { configIndex } = raft;
-      const message = `the configuration at ${configIndex} names this member`;
+      const message = `the configuration at index ${configIndex} includes this member`;
       return refuse('StaleConfig', message, { configIndex });
     }
     this.#facts.setAside();
@@ -231,7 +233,7 @@ export class MemberAdmin implements AdminHandler {
     const { member, memberId, record, quorum } = this.#facts;
     if (member === null || record === null) return { refusal: NOT_FORMED };
     if (request.clusterId !== record.clusterId || request.shard !== record.shard) {
-      const message = `this member is of shard ${record.shard} of the cluster ${record.clusterId}`;
+      const message = `this member belongs to shard ${record.shard} of cluster ${record.clusterId}`;
       return refuse('WrongShard', message);
     }
     if (request.memberId !== memberId) {
@@ -253,7 +255,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
     if (to.length > 0 && !member.slotMoves.mayBegin) {
-      const message = 'a member of this shard is of a version that knows of no slots that move';
+      const message = 'a member of this shard runs a version that does not support slot migration';
       return Promise.resolve(refuse('OlderMembers', message));
     }
     member.slotMoves.moves.setGoal(to.filter((goal) => goal.shard !== shard));
@@ -273,7 +275,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return { refusal: NOT_FORMED };
     if (member.state !== 'primary') return notPrimary(member);
     if (await member.slotMoves.retire()) return { ok: {} };
-    return refuse('HasSlots', 'the shard has slots, or some are on their way');
+    return refuse('HasSlots', 'the shard still owns slots or has a migration in progress');
   }
 
   async putPeers(peers: readonly PeerHint[]): Promise<Answer<Record<string, never>>> {
@@ -288,7 +290,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return { refusal: NOT_FORMED };
     const applied = member.settings;
     if (applied !== null && settings.revision < applied.revision) {
-      return refuse('StaleRevision', `revision ${applied.revision} is applied already`, {
+      return refuse('StaleRevision', `revision ${applied.revision} is already applied`, {
         revision: applied.revision,
       });
     }
@@ -313,7 +315,7 @@ export class MemberAdmin implements AdminHandler {
     if (result.kind === 'timeout') {
       return { refusal: { status: 503, error: 'Timeout', message: 'no member took over in time' } };
     }
-    return refuse(result.reason, `hand-over refused: ${result.reason}`);
+    return refuse(result.reason, `switchover refused: ${result.reason}`);
   }
 
   digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>> {
@@ -321,7 +323,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const digest = member.digest();
     if (digest !== null) return Promise.resolve({ ok: digest });
-    const message = 'effects are under way; ask again';
+    const message = 'writes are in progress; retry';
     return Promise.resolve({ refusal: { status: 503, error: 'Busy', message } });
   }
 
@@ -348,7 +350,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     const file = member.snapshots.hold(index);
     if (file === null) {
-      const message = `this member has no snapshot of entry ${index}`;
+      const message = `this member has no snapshot at index ${index}`;
       return Promise.resolve({ refusal: { status: 404, error: 'SnapshotGone', message } });
     }
     const sizeBytes = Math.max(0, Math.min(maxBytes, file.sizeBytes - offset));
@@ -375,7 +377,7 @@ export class MemberAdmin implements AdminHandler {
     try {
       yield* this.#facts.readSnapshot(index, offset, maxBytes);
     } catch (error) {
-      // who asks for the piece again learns that there is none
+      // Drop the file, so that a retry gets `SnapshotGone`.
       if ((error as { code?: string }).code === 'SNAPSHOT_DAMAGED') {
         member.snapshots.lose(index, (error as Error).message);
       }
@@ -385,22 +387,23 @@ export class MemberAdmin implements AdminHandler {
 }
 
 const WHY_NOT_RECOVERED: Readonly<Record<RecoveryRefusal, (lastIndex: number) => string>> = {
-  MajorityInTouch: () => 'the shard has a majority: nothing is to be recovered',
+  MajorityInTouch: () => 'the shard has a majority and does not need recovery',
   OtherLog: (lastIndex) =>
-    `the last entry of this member is ${lastIndex}, not the one that was named`,
-  NotAMember: () => 'the shard does not know this member, or not any more',
-  Busy: () => 'this member has entries that are not on its disk yet; ask again',
-  BadTime: () => 'the clock of who ordered this is wrong by many years',
+    `the log of this member ends at index ${lastIndex}, which does not match the request`,
+  NotAMember: () => 'this member is not in the configuration of the shard',
+  Busy: () => 'this member has entries that are not on disk yet; retry',
+  BadTime: () =>
+    'the timestamp of the request is wrong by many years; check the clock of the sender',
 };
 
-/** What status and metrics call this member's part in its shard. */
+/** Returns the member's role as reported in status and metrics. */
 export function roleOf(member: Member | null, kind: 'data' | 'log'): MemberStatus['role'] {
   if (member === null) return 'unformed';
   if (kind === 'log') return 'log';
   return member.state === 'primary' ? 'primary' : 'replica';
 }
 
-/** Why this disk cannot take `record`; null when it can, or has it already. */
+/** Returns why this disk cannot accept `record`, or null if it can or already has it. */
 function unfit(facts: NodeFacts, record: BootstrapRecord): { readonly refusal: Refusal } | null {
   const { record: known, damage } = facts;
   if (damage !== null) return refuse('Damaged', damage.message);
@@ -412,15 +415,15 @@ function unfit(facts: NodeFacts, record: BootstrapRecord): { readonly refusal: R
     });
   }
   if (record.shard === facts.shard) return null;
-  return refuse('WrongShard', `this member is of shard ${facts.shard}, not ${record.shard}`);
+  return refuse('WrongShard', `this member belongs to shard ${facts.shard}, not ${record.shard}`);
 }
 
-/** This member's log has a config that names it and may be newer than the one that does not. */
+/** Returns whether the member's own configuration includes it and may be newer than the one in the request. */
 function knowsBetter({ raft }: Member, request: SetAsideRequest): boolean {
   const { voters, learners } = raft.membership;
   if (!voters.includes(raft.id) && !learners.includes(raft.id)) return false;
   if (request.configIndex > raft.configIndex) return false;
-  // what is not committed here was cut off if a leader of a later term does not know it
+  // An uncommitted configuration was truncated if the leader of a later term does not have it.
   return raft.configIndex <= raft.commitIndex || request.term <= raft.termAt(raft.configIndex);
 }
 
@@ -447,9 +450,13 @@ function sameRecord(a: BootstrapRecord, b: BootstrapRecord): boolean {
 }
 
 function notPrimary({ raft }: Member): { readonly refusal: Refusal } {
-  return refuse('NotPrimary', 'this member is not the primary, or was not for long enough', {
-    primary: raft.leaderId,
-  });
+  return refuse(
+    'NotPrimary',
+    'this member is not the primary, or lost that role during the request',
+    {
+      primary: raft.leaderId,
+    },
+  );
 }
 
 function refuse(

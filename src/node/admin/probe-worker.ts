@@ -1,8 +1,8 @@
 /**
- * The plain port (see `probes.ts`), on a thread that it shares with the pulse. It knows of the command thread only the
- * counter in shared memory and the answers to its messages.
+ * Serves /livez, /readyz and /metrics over plain HTTP (see `probes.ts`) on the heartbeat thread. It observes the
+ * command thread only through a counter in shared memory and the replies to its messages.
  *
- * Silence counts only while this thread itself runs: a process that was stopped as a whole (a debugger, a
+ * Time counts as a stall only while this thread is running, so a process that was paused as a whole (by a debugger or a
  * frozen container) is not restarted for it.
  */
 import type { ServerResponse } from 'node:http';
@@ -11,9 +11,9 @@ import type { MessagePort } from 'node:worker_threads';
 import { createServer } from './http.ts';
 import type { ProbeAnswer, ProbeQuestion, ProbeWorkerData } from './probes.ts';
 
-/** The thread looks at the counter so often before its silence is too long. */
+/** The number of times that the counter is checked within the liveness timeout. */
 const LOOKS = 8;
-/** Questions under way; more probes than this at one time are turned away. */
+/** The maximum number of requests that wait for the command thread. Further requests are rejected. */
 const MAX_WAITING = 64;
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
@@ -24,7 +24,7 @@ interface Waiting {
   readonly type: string;
 }
 
-/** Listens for as long as the thread lives, and says on `port` where, or why not. */
+/** Listens for the lifetime of the thread, and reports the port number or the listen error on `port`. */
 export function run(data: ProbeWorkerData, port: MessagePort): void {
   void new Probes(data, port);
 }

@@ -102,7 +102,7 @@ const SAMPLE: MetricsSample = {
 const LABELS = { memorycluster: 'shop', shard: '0001', member: 'shop-0001-001' };
 const ALL = 'memorycluster="shop",shard="0001",member="shop-0001-001"';
 
-test('a scrape shows every metric of the table with its type, help, labels and figure', async () => {
+test('a scrape shows every metric of the table with its type, help, labels and value', async () => {
   const metrics = new Metrics({ sample: () => SAMPLE }, { labels: LABELS, processMetrics: false });
   const text = await metrics.text();
   for (const key of Object.keys(METRICS) as MetricKey[]) {
@@ -128,7 +128,7 @@ test('a scrape shows every metric of the table with its type, help, labels and f
   );
 });
 
-test('counters show the figure of the sample, however often they are scraped', async () => {
+test('counters show the value of the sample, however often they are scraped', async () => {
   const metrics = new Metrics({ sample: () => SAMPLE }, { labels: LABELS });
   await metrics.text();
   const text = await metrics.text();
@@ -147,12 +147,12 @@ test('metric names are snake case, counters end in _total, durations in _seconds
   }
 });
 
-test('docs/METRICS.md is what the table says (node src/node/admin/metrics/generate.ts)', () => {
+test('docs/METRICS.md matches the metrics table (node src/node/admin/metrics/generate.ts)', () => {
   const path = join(import.meta.dirname, '..', '..', '..', 'docs', 'METRICS.md');
   expect(readFileSync(path, 'utf8')).toBe(renderMetrics());
 });
 
-/** A thread with nothing but its guest. */
+/** A thread that runs only the probe worker. */
 const HOST = `
 const { program, data, port } = require('node:worker_threads').workerData;
 import(program).then(({ run }) => run(data, port));
@@ -185,7 +185,7 @@ async function start(source: Partial<ProbeSource>, options: Partial<ProbeOptions
   return { server, port, get };
 }
 
-test('the plain port answers probes and metrics, and nothing else', async () => {
+test('the metrics port serves only probes and metrics', async () => {
   let reason = '';
   const { get, port } = await start({ ready: () => ({ ready: reason === '', reason }) });
   expect(await get('/livez')).toEqual({ status: 200, body: 'ok\n' });
@@ -204,7 +204,7 @@ test('a port in use is reported by start', async () => {
   await expect(start({}, { port })).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test('/readyz and /metrics say so when the command thread does not answer in time', async () => {
+test('/readyz and /metrics return 503 if the command thread does not respond in time', async () => {
   const { get } = await start(
     { metrics: () => new Promise(() => undefined) },
     { answerTimeoutMs: 50 },
@@ -215,13 +215,13 @@ test('/readyz and /metrics say so when the command thread does not answer in tim
   });
 });
 
-test('a scrape that fails is answered with why, and ends nothing', async () => {
+test('a failed scrape returns 500 with the error, and the server keeps running', async () => {
   const { get } = await start({ metrics: () => Promise.reject(new Error('no figures')) });
   expect(await get('/metrics')).toEqual({ status: 500, body: 'no figures\n' });
   expect((await get('/readyz')).status).toBe(200);
 });
 
-/** Asks /livez from a process of its own, since this one will be busy. */
+/** Polls /livez from a separate process, because this process will be blocked. */
 const ASK = `
 const [port, untilStatus] = process.argv.slice(1).map(Number);
 const poll = async () => {
@@ -237,7 +237,7 @@ test('/livez fails when the command thread has been silent for too long, and rec
   const { spawnSync } = await import('node:child_process');
   const { get, port, server } = await start({}, { livenessSilenceMs: 400, beatMs: 50 });
   expect((await get('/livez')).status).toBe(200);
-  // spawnSync blocks this thread, which is the command thread here
+  // spawnSync blocks this thread, which acts as the command thread.
   const asked = spawnSync(process.execPath, ['-e', ASK, String(port), '503']);
   expect(asked.status).toBe(0);
   server.takeLoopLagSeconds();

@@ -1,9 +1,9 @@
 /**
- * The plain port: /livez, /readyz and /metrics, served beside the command thread (`probe-worker.ts`), so
- * that a command thread that is busy for seconds does not look dead, and one that hangs does.
+ * Implements the command thread's side of /livez, /readyz and /metrics. Another thread serves the HTTP port
+ * (`probe-worker.ts`), so that liveness passes while the command thread is busy for seconds but fails if it hangs.
  *
- * This half runs on the command thread: it beats in shared memory, and answers what the other one asks. That is a
- * {@link ProbeGuest} of another thread: one of its own would cost each member 10 MiB.
+ * This side increments a counter in shared memory and answers the worker's requests. The worker runs as a
+ * {@link ProbeGuest} on an existing thread, because a dedicated thread would cost each member 10 MiB.
  */
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { InvariantError } from '#base/invariant.ts';
@@ -12,25 +12,27 @@ export interface ProbeOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Silence of the command thread at which /livez fails. */
+  /** /livez fails after the command thread has been unresponsive for this long. */
   readonly livenessSilenceMs: number;
   /** How long /readyz and /metrics wait for the command thread. Default 5000. */
   readonly answerTimeoutMs?: number;
-  /** How often the command thread beats. Default 1000, or a quarter of `livenessSilenceMs`. */
+  /**
+   * How often the command thread increments the counter. Defaults to 1000, at most a quarter of `livenessSilenceMs`.
+   */
   readonly beatMs?: number;
-  /** Told with each beat how late it came. */
+  /** Called on each increment with the delay of the timer. */
   readonly onBeat?: (lateMs: number) => void;
-  /** The thread was started anew, and cannot listen; the process should not outlive its probes for long. */
+  /** Called if a restarted thread cannot listen. The process should exit soon, because it has no probes. */
   readonly onError: (error: Error) => void;
 }
 
 export interface ProbeSource {
-  /** `reason` says in words why not. */
+  /** `reason` explains why the member is not ready. */
   ready(): { readonly ready: boolean; readonly reason: string };
   metrics(): Promise<string>;
 }
 
-/** What the thread is started with. */
+/** The startup data of the probe worker. */
 export interface ProbeWorkerData {
   readonly host: string;
   readonly port: number;
@@ -40,20 +42,20 @@ export interface ProbeWorkerData {
   readonly beat: SharedArrayBuffer;
 }
 
-/** What a thread has to do to serve the port: `(await import(program)).run(data, port)`. */
+/** The arguments with which a thread runs the probe worker: `(await import(program)).run(data, port)`. */
 export interface ProbeGuest {
   readonly program: string;
   readonly data: ProbeWorkerData;
   readonly port: MessagePort;
 }
 
-/** From the thread to the command thread. */
+/** A message from the probe worker to the command thread. */
 export type ProbeQuestion =
   | { readonly listening: number }
   | { readonly failed: string; readonly code: string }
   | { readonly id: number; readonly ask: 'ready' | 'metrics' };
 
-/** From the command thread to the thread. */
+/** A message from the command thread to the probe worker. */
 export interface ProbeAnswer {
   readonly id: number;
   readonly status: number;
@@ -76,7 +78,7 @@ export class ProbeServer {
     this.#source = source;
   }
 
-  /** To be asked by each thread that is to serve the port, one after the other. */
+  /** Returns the arguments for the next thread that serves the port, and disconnects the previous one. */
   guest(): ProbeGuest {
     const { host, port, livenessSilenceMs, answerTimeoutMs = 5000 } = this.#options;
     const { port1, port2 } = new MessageChannel();
@@ -90,7 +92,7 @@ export class ProbeServer {
     };
   }
 
-  /** Beats; resolves with the port when a thread listens. Rejects with the system's error (`EADDRINUSE`…). */
+  /** Starts the counter. Resolves with the port when a thread listens, or rejects with the error (`EADDRINUSE`…). */
   start(): Promise<number> {
     const { livenessSilenceMs, beatMs = Math.min(1000, livenessSilenceMs / 4) } = this.#options;
     this.#expectedMs = performance.now() + beatMs;
@@ -98,7 +100,7 @@ export class ProbeServer {
     return this.#listening.promise;
   }
 
-  /** The longest that a timer of the command thread was late since the last call, in seconds. */
+  /** Returns the longest timer delay on the command thread since the last call, in seconds. */
   takeLoopLagSeconds(): number {
     const lagSeconds = this.#lagMs / 1000;
     this.#lagMs = 0;

@@ -1,4 +1,4 @@
-/** What INFO says of the process around the member. */
+/** Collects the process-level values that INFO reports, such as CPU time, memory and uptime. */
 import { release, totalmem, type } from 'node:os';
 import type { Options } from '#node/config/options.ts';
 import type { ProcessFacts } from '#node/shard/options.ts';

@@ -1,4 +1,4 @@
-/** What can be asked of a member over HTTP: the path and method of each call, who may ask, and what comes with it. */
+/** Defines the routes of the admin API: the path, method, body type and authorized callers of each request. */
 import {
   bootstrapBody,
   handOverBody,
@@ -18,7 +18,7 @@ export type Reply =
   | { readonly status: number; readonly body: unknown }
   | { readonly sizeBytes: number; readonly octets: AsyncIterable<Uint8Array> };
 
-/** What a request says besides method and path. */
+/** The parsed parts of a request other than its method and path. */
 export interface Question {
   /** The number in the path; -1 when it has none. */
   readonly index: number;
@@ -29,7 +29,7 @@ export interface Question {
 
 interface Route {
   readonly body: 'none' | 'json' | 'octets';
-  /** Who carries backups may ask, too. */
+  /** A backup job may also call this route. */
   readonly forCourier?: true;
   answer(handler: AdminHandler, question: Question): Promise<Reply>;
 }
@@ -128,7 +128,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
   },
 };
 
-/** The path under which a route stands, with the number in its place, and the query. */
+/** Splits a URL into the route's path (with `<index>` in place of a number), that number and the query. */
 export function splitPath(url: string): Pick<Question, 'index' | 'query'> & { path: string } {
   const [path, query = ''] = url.split('?', 2);
   const match = NUMBERED.exec(path);
@@ -143,7 +143,7 @@ export function failure(status: number, error: string, message: string): Reply {
   return { status, body: { error, message } };
 }
 
-/** A call for the operator alone, with a body whose form is checked first. */
+/** Returns an operator-only route that validates its JSON body first. */
 function withJson<T, R extends object>(
   parse: (json: unknown) => Body<T>,
   act: (handler: AdminHandler, value: T) => Promise<Answer<R>>,

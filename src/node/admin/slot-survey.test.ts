@@ -4,7 +4,7 @@ import { slotOfKey } from '#base/slot.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
-test('who asks until it is known has the sizes of slots, and minutes later they are looked at anew', async () => {
+test('polling returns the slot sizes, which are cached and measured again after ten minutes', async () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   const set = (key: string): void => {
     const value = new Uint8Array(1000);

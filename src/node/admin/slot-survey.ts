@@ -1,12 +1,13 @@
 /**
- * Says how many bytes each slot takes, to whoever asks until it is known: all keys are looked at in short steps, with
- * rests between them, so that commands wait for none. It is good for some minutes; then who asks begins it anew.
+ * Measures the memory that each slot uses, for a caller that polls until the result is ready. It scans all keys in
+ * short steps with pauses in between, so that commands are not delayed. The result is cached for ten minutes; the next
+ * poll after that starts a new scan.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '#node/shard/member.ts';
 import type { SlotSizes, SlotSizesProgress } from './handler.ts';
 
-/** Half a millisecond, of which four times as long is rested. */
+/** A step takes about half a millisecond and is followed by a pause `REST` times as long. */
 const KEYS_IN_A_STEP = 2000;
 const REST = 4;
 const FRESH_MS = 600_000;
@@ -24,7 +25,7 @@ export class SlotSurvey {
     this.#monotonicMs = monotonicMs;
   }
 
-  /** What is known by now. */
+  /** Returns the cached sizes, or the progress of the scan. Starts a scan if needed. */
   ask(): SlotSizes | SlotSizesProgress {
     const known = this.#result;
     if (known !== null && this.#monotonicMs() - known.atMs < FRESH_MS) {

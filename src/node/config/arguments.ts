@@ -1,6 +1,7 @@
 /**
- * Process arguments: `--kebab-case value` or `--kebab-case=value`, each option at most once. Errors are
- * values that name option, value and rule, so that whoever reads the pod's log knows what to change.
+ * Parses a node's command-line arguments (`--kebab-case value` or `--kebab-case=value`, each at most once) and renders
+ * their help. Errors are returned as messages that name the option, the value and the rule, so that the pod's log shows
+ * what to change.
  */
 import { sizedDefaults } from './budget.ts';
 import { kebabCase } from './option.ts';
@@ -12,14 +13,14 @@ export type ParsedArguments =
   | { readonly help: true }
   | { readonly errors: readonly string[] };
 
-/** How `key` is spelled as an argument and as a parameter, without leading hyphens. */
+/** Returns the name of `key` as an argument or parameter, without leading hyphens. */
 export function optionName(key: OptionKey): string {
   return optionRow(key).name ?? kebabCase(key);
 }
 
 const KEY_OF_NAME = new Map(OPTION_KEYS.map((key) => [optionName(key), key]));
 
-/** The key of the option that is spelled `name`. */
+/** Returns the key of the option named `name`. */
 export function optionKey(name: string): OptionKey | undefined {
   return KEY_OF_NAME.get(name);
 }
@@ -49,7 +50,7 @@ export function parseArguments(args: readonly string[], containerBytes?: number)
   return finish(given, errors, containerBytes);
 }
 
-/** All defaults with `values` over them: for tests and for embedding. `values` are not checked. */
+/** Returns the defaults overridden by `values`, for tests and embedding. `values` is not validated. */
 export function withDefaults(
   values: Partial<Options> & Pick<Options, 'member' | 'shard' | 'cluster' | 'dataDir'>,
 ): Options {
@@ -58,7 +59,7 @@ export function withDefaults(
   return { ...options, ...values } as Options;
 }
 
-/** The rules that concern more than one option; one sentence for each that is broken. */
+/** Checks the rules that involve several options, and returns one message for each violation. */
 export function checkTogether(options: Options): string[] {
   const broken: string[] = [];
   const rule = (holds: boolean, sentence: string): void => {
@@ -109,13 +110,13 @@ export function renderHelp(): string {
 /** The text of docs/OPTIONS.md. */
 export function renderOptions(): string {
   const lines = [
-    '# Options of a node',
+    '# Member options',
     '',
     '<!-- Written by `node src/node/config/generate.ts` from src/node/config/options.ts. -->',
     '',
-    'Arguments of the process (`--name value`), which the operator sets; they are read at its start. `--help` lists them, too.',
+    'The operator passes these options to each member as arguments (`--name value`). They are read at startup. `--help` also lists them.',
     '',
-    'The last table is also what `spec.parameters` of a `MemoryCluster` takes: a change reaches all members at once, without a',
+    'The last table lists the names that `spec.parameters` of a `MemoryCluster` accepts. A change applies to all members immediately, without a',
     'restart.',
     '',
     'A small member lowers the defaults of several limits to fit its memory; [LIMITS.md](LIMITS.md) lists them.',

@@ -41,11 +41,11 @@ function errors(...args: string[]): readonly string[] {
   return 'errors' in result ? result.errors : [];
 }
 
-test('with only what is required, every option has its default', () => {
+test('every option has its default if only the required options are given', () => {
   expect(parsed()).toEqual(DEFAULTS);
 });
 
-test('every default is within its own bounds, and the defaults fit together', () => {
+test('every default is within its bounds, and the defaults are consistent with each other', () => {
   for (const key of OPTION_KEYS) {
     const row = optionRow(key);
     if (row.default === undefined) continue;
@@ -54,7 +54,7 @@ test('every default is within its own bounds, and the defaults fit together', ()
   expect(checkTogether(DEFAULTS)).toEqual([]);
 });
 
-test('names are kebab case and stand for one option each', () => {
+test('option names are kebab case and unique', () => {
   expect(kebabCase('maxBatchBytes')).toBe('max-batch-bytes');
   for (const key of OPTION_KEYS) {
     expect(optionName(key)).toMatch(/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/);
@@ -62,7 +62,7 @@ test('names are kebab case and stand for one option each', () => {
   }
 });
 
-test('values are read in both spellings and become typed', () => {
+test('both argument forms are parsed into typed values', () => {
   const options = parsed('--client-port', '7000', '--maxmemory=1gb', '--kind', 'log');
   expect(options.clientPort).toBe(7000);
   expect(options.maxmemory).toBe(1024 ** 3);
@@ -70,7 +70,7 @@ test('values are read in both spellings and become typed', () => {
   expect(parsed('--zone=').zone).toBe('');
 });
 
-test('an error names the option, the value and the rule; all errors are told at once', () => {
+test('an error names the option, the value and the rule, and all errors are reported together', () => {
   expect(errors(...REQUIRED, '--client-port', '70000', '--kind', 'x')).toEqual([
     "--kind 'x' must be data or log",
     "--client-port '70000' must be a whole number, 1 to 65535, or 0: any free port",
@@ -87,7 +87,7 @@ test('an error names the option, the value and the rule; all errors are told at 
   expect(errors(...REQUIRED, '--maxmemory', '12parsecs')[0]).toMatch(/must be bytes such as/);
 });
 
-test('options that do not fit together are refused with both named', () => {
+test('conflicting options are rejected with an error that names both', () => {
   expect(errors(...REQUIRED, '--heartbeat-ms', '200')).toEqual([
     '--heartbeat-ms 200 must be at most a quarter of --election-timeout-ms 400',
   ]);
@@ -99,7 +99,7 @@ test('options that do not fit together are refused with both named', () => {
   ]);
 });
 
-test('bytes have the suffixes of Redis and of Kubernetes', () => {
+test('byte sizes accept Redis and Kubernetes suffixes', () => {
   const cases = { '1': 1, '1k': 1000, '1kb': 1024, '1Ki': 1024, '2MB': 2 * 1024 ** 2, '1g': 1e9 };
   for (const [text, bytes] of Object.entries(cases))
     expect([text, parseBytes(text)]).toEqual([text, bytes]);
@@ -127,7 +127,7 @@ test("parameters are the options of scope cluster, under MemoryDB's names and de
   expect(printParameters(DEFAULTS).get('hash-max-listpack-entries')).toBe('512');
 });
 
-test('only what exists and is well-formed reaches the members; the rest is named', () => {
+test('only known, valid parameters reach the members, and the others are reported as inactive', () => {
   const given = {
     'zset-max-listpack-entries': '5',
     'acllog-max-len': '5',
@@ -144,7 +144,7 @@ test('only what exists and is well-formed reaches the members; the rest is named
   ]);
 });
 
-test('a parameter that is unknown, not one, or out of bounds is refused with its rule', () => {
+test('an unknown, process-scoped or out-of-range parameter is rejected with its rule', () => {
   expect(checkParameters({ timeout: '300', 'maxmemory-policy': 'allkeys-lru' })).toEqual([]);
   expect(checkParameters({ timeout: '5', x: '1', 'client-port': '7000' })).toEqual([
     "timeout '5' must be a whole number, 20 to 1000000000, or 0: never",
@@ -153,7 +153,7 @@ test('a parameter that is unknown, not one, or out of bounds is refused with its
   ]);
 });
 
-test('parameters go over the options; what is not understood changes nothing', () => {
+test('parameters override options, and unknown or invalid parameters are ignored', () => {
   const options = withParameters(DEFAULTS, {
     timeout: '300',
     'maxmemory-policy': 'of-the-future',
@@ -163,7 +163,7 @@ test('parameters go over the options; what is not understood changes nothing', (
   expect(options).toEqual({ ...DEFAULTS, idleTimeoutSeconds: 300 });
 });
 
-test('docs/OPTIONS.md is what the table says (node src/node/config/generate.ts)', () => {
+test('docs/OPTIONS.md matches the option table (node src/node/config/generate.ts)', () => {
   const path = join(import.meta.dirname, '..', '..', '..', 'docs', 'OPTIONS.md');
   expect(readFileSync(path, 'utf8')).toBe(renderOptions());
 });

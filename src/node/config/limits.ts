@@ -1,4 +1,4 @@
-/** The rows of {@link OPTIONS} that bound what a member uses. */
+/** Declares the options that limit a member's use of memory, disk and connections. They are part of {@link OPTIONS}. */
 import { bytesOption, numberOption, type OptionRow } from './option.ts';
 
 const KIB = 1024;
@@ -12,79 +12,84 @@ export const LIMITS = {
     default: 10_000,
     min: 1,
     max: 65_000,
-    why: 'Client connections at one time; one more is told so and closed.',
+    why: 'Maximum number of client connections. Further connections get an error and are closed.',
   }),
-  maxBatchBytes: limit(4 * MIB, 4 * KIB, 64 * MIB, 'Effects in one log entry.'),
-  maxAppendBytes: limit(MIB, 4 * KIB, 64 * MIB, 'Entries in one append message to a member.'),
+  maxBatchBytes: limit(4 * MIB, 4 * KIB, 64 * MIB, 'Maximum size of the effects in one log entry.'),
+  maxAppendBytes: limit(
+    MIB,
+    4 * KIB,
+    64 * MIB,
+    'Maximum size of the entries in one append message to a member.',
+  ),
   maxInFlightBytes: limit(
     64 * MIB,
     64 * KIB,
     4 * GIB,
-    'Entries that are not yet committed, or not yet on the own disk; beyond it clients are no longer read.',
+    'Maximum size of the entries that are not yet committed or not yet on the local disk. Above it, the member stops reading from clients.',
   ),
   maxWithheldReplyBytes: limit(
     64 * MIB,
     64 * KIB,
     4 * GIB,
-    'Replies that wait for their entry to be committed; beyond it clients are no longer read.',
+    'Maximum size of the pending replies that wait for a commit. Above it, the member stops reading from clients.',
   ),
   maxLogCacheBytes: limit(
     64 * MIB,
     64 * KIB,
     4 * GIB,
-    'Log entries kept in memory for members that lag; older ones are read from disk.',
+    'Maximum size of the log entries cached in memory for lagging members. Older entries are read from disk.',
   ),
   maxUnsentReplyBytes: limit(
     4 * MIB,
-    // sockets tell when they have run empty only if they held as much as Node's high-water mark
+    // A socket emits `drain` only after its buffer reached Node's high-water mark.
     64 * KIB,
     GIB,
-    'Replies that one client has not taken; beyond it that client is no longer read.',
+    'Maximum size of the replies that one client has not read yet. Above it, the member stops reading from that client.',
   ),
   maxSubscriptionBytes: limit(
     64 * MIB,
     64 * KIB,
     4 * GIB,
-    'What the subscriptions of all clients take, about 500 bytes for a channel of one client; beyond it SUBSCRIBE is refused.',
+    'Maximum memory for the subscriptions of all clients, at about 500 bytes for each client and channel. Above it, SUBSCRIBE is rejected.',
   ),
   peerMaxFrameBytes: limit(
     96 * MIB,
     64 * KIB,
     GIB,
-    'Largest message between members; above maxBatchBytes and maxAppendBytes.',
+    'Maximum size of a message between members. Must exceed the sum of max-batch-bytes and max-append-bytes.',
   ),
   peerMaxQueuedBytes: limit(
     128 * MIB,
     64 * KIB,
     4 * GIB,
-    'Messages queued for one member; more are dropped and counted.',
+    'Maximum size of the messages queued for one member. Further messages are dropped and counted.',
   ),
-  segmentBytes: limit(64 * MIB, 64 * KIB, GIB, 'Size of one file of the transaction log.'),
+  segmentBytes: limit(64 * MIB, 64 * KIB, GIB, 'Size of one segment file of the transaction log.'),
   snapshotLogBytes: limit(
     64 * MIB,
     64 * KIB,
     64 * GIB,
-    'Log after which the next snapshot is made, if snapshotLogPercent is not more. The log that two snapshots make needless is dropped.',
+    'Log growth that triggers the next snapshot, unless snapshot-log-percent gives a larger value. Log entries that two snapshots cover are deleted.',
   ),
   snapshotLogPercent: numberOption({
     unit: 'percent',
     default: 50,
     min: 0,
     max: 1000,
-    why: 'Log after which the next snapshot is made, as a percentage of the memory that keys and values take.',
+    why: 'Log growth that triggers the next snapshot, as a percentage of the memory that keys and values use.',
   }),
   snapshotRestPercent: numberOption({
     unit: 'percent',
     default: 400,
     min: 0,
     max: 10_000,
-    why: 'Rest after a snapshot, as a percentage of the time that it took. It ends early with eight times snapshotLogBytes of log, or an eighth of the room on the fullest disk.',
+    why: 'Pause after a snapshot, as a percentage of its duration. The pause ends early when the log grows by eight times snapshot-log-bytes or by an eighth of the free space on the fullest disk.',
   }),
   diskReserveBytes: limit(
     64 * MIB,
     MIB,
     1024 * GIB,
-    'Free bytes at which writes are refused and reads go on; the reserve is for snapshots and deletes.',
+    'Free disk space below which writes are rejected; reads still work. The reserve is kept for snapshots and deletes.',
   ),
 } as const;
 

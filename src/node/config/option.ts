@@ -1,28 +1,27 @@
 /**
- * What one option is: how its text becomes a value, which values are allowed, who may set it, and why
- * it is there. The table of all options is `options.ts`; arguments, help text, parameters and
- * documentation are read from its rows and never repeat them.
+ * Defines the types and builders for one option: its parser, allowed values, scope and description. `options.ts` has
+ * the table of all options, from which argument parsing, help, parameters and documentation are derived.
  *
- * A row's rules are the same wherever its text comes from: process arguments or `spec.parameters`.
+ * The same validation applies to a process argument and to a value from `spec.parameters`.
  */
 
-/** What a number counts, or what a text is; for documentation and error messages. */
+/** The unit or kind of a value, for documentation and error messages. */
 export type Unit = 'ms' | 's' | 'µs' | 'bytes' | 'percent' | 'count' | 'port' | 'text' | 'choice';
 
-/** The outcome of reading one text: a value, or the rule that it breaks. */
+/** The result of parsing a text: the value, or the rule that the text violates. */
 export type Parsed<T> = { readonly value: T } | { readonly rule: string };
 
 export interface OptionRow<T> {
   readonly unit: Unit;
-  /** `undefined`: must be given. */
+  /** `undefined` means that the option is required. */
   readonly default: T | undefined;
-  /** The allowed values in words: `1 to 65535`, `sync or async`. */
+  /** A description of the allowed values, such as `1 to 65535` or `sync or async`. */
   readonly bounds: string;
   /** `process`: an argument of one process; `cluster`: also a parameter that all members share. */
   readonly scope: 'process' | 'cluster';
   /** `live`: a new value takes effect at once; `restart`: at the next start of the process. */
   readonly change: 'live' | 'restart';
-  /** Redis' or MemoryDB's name where it is not the key in kebab case. */
+  /** The Redis or MemoryDB name, if it is not the key in kebab case. */
   readonly name?: string;
   readonly why: string;
   readonly parse: (text: string) => Parsed<T>;
@@ -38,12 +37,12 @@ interface About {
 
 interface TextAbout extends About {
   readonly default?: string;
-  /** Must match as a whole; together with `rule`, its meaning in words. */
+  /** The pattern that the text must match. `rule` describes it for error messages. */
   readonly pattern?: RegExp;
   readonly rule?: string;
 }
 
-/** An option that is any text, or text of one form. */
+/** Declares a text option, optionally restricted to a pattern. */
 export function textOption(about: TextAbout): OptionRow<string> {
   const rule = about.rule ?? 'any text';
   return {
@@ -61,11 +60,11 @@ interface NumberAbout extends About {
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  /** 0 is allowed although it is below `min`, and means this. */
+  /** If set, 0 is allowed although it is below `min`. The text describes what 0 means. */
   readonly zeroMeans?: string;
 }
 
-/** An option that is a whole number in [min, max]. */
+/** Declares an integer option in [min, max]. */
 export function numberOption(about: NumberAbout): OptionRow<number> {
   const bounds =
     `${about.min} to ${about.max}` + (about.zeroMeans ? `, or 0: ${about.zeroMeans}` : '');
@@ -91,7 +90,7 @@ interface BytesAbout extends About {
   readonly zeroMeans?: string;
 }
 
-/** An option that is a number of bytes: `1048576`, `1mb` or `1Mi`; decimal `1m` is 1000000, as in Redis. */
+/** Declares a byte size option, such as `1048576`, `1mb` or `1Mi`. As in Redis, `1m` is 1000000. */
 export function bytesOption(about: BytesAbout): OptionRow<number> {
   const bounds =
     `${printBytes(about.min)} to ${printBytes(about.max)}` +
@@ -116,7 +115,7 @@ interface ChoiceAbout<T extends string> extends About {
   readonly default: NoInfer<T>;
 }
 
-/** An option that is one word out of a closed set. */
+/** Declares an option whose value is one of a fixed set. */
 export function choiceOption<const T extends string>(about: ChoiceAbout<T>): OptionRow<T> {
   const bounds = `${about.of.slice(0, -1).join(', ')} or ${about.of.at(-1)}`;
   return {
@@ -132,7 +131,7 @@ export function choiceOption<const T extends string>(about: ChoiceAbout<T>): Opt
   };
 }
 
-/** `clientPort` as `client-port`: how options are spelled outside TypeScript. */
+/** Converts a key to the option's external name: `clientPort` → `client-port`. */
 export function kebabCase(key: string): string {
   return key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
@@ -151,13 +150,13 @@ const SUFFIX_BYTES: Readonly<Record<string, number>> = {
   gi: 1024 ** 3,
 };
 
-/** The number of bytes that `text` names, by Redis' suffixes and Kubernetes' Ki, Mi and Gi; NaN if none. */
+/** Parses a byte size with a Redis suffix or Kubernetes' Ki, Mi or Gi. Returns NaN if the text is invalid. */
 export function parseBytes(text: string): number {
   const match = /^(\d{1,15})([a-z]{0,2})$/.exec(text.toLowerCase());
   return match ? Number(match[1]) * (SUFFIX_BYTES[match[2]] ?? Number.NaN) : Number.NaN;
 }
 
-/** `bytes` in the largest of gb, mb and kb that divides it. */
+/** Formats `bytes` in the largest of gb, mb and kb that divides it. */
 export function printBytes(bytes: number): string {
   for (const [suffix, factor] of [
     ['gb', 1024 ** 3],

@@ -1,9 +1,9 @@
 /**
- * Every option of a node, declared once. The type {@link Options}, argument parsing and `--help`
- * (`arguments.ts`), parameters (`parameters.ts`) and docs/OPTIONS.md (`generate.ts`) follow from this
- * table. A new option is one row here and the code that reads it.
+ * Declares every option of a node. The type {@link Options}, argument parsing and `--help` (`arguments.ts`), parameters
+ * (`parameters.ts`) and docs/OPTIONS.md (`generate.ts`) derive from this table. To add an option, add a row here and
+ * the code that reads it.
  *
- * Rows of scope `cluster` carry MemoryDB's parameter names and defaults where MemoryDB has them.
+ * Rows with scope `cluster` use MemoryDB's parameter names and defaults if MemoryDB has the parameter.
  */
 import { LIMITS } from './limits.ts';
 import { bytesOption, choiceOption, numberOption, textOption } from './option.ts';
@@ -26,12 +26,12 @@ export const EVICTION_POLICIES = [
   'volatile-ttl',
 ] as const;
 
-/** Who this member is. */
+/** Options that identify this member. */
 const IDENTITY = {
   member: textOption({
     pattern: NAME,
     rule: NAME_RULE,
-    why: 'Name of this member, stable over restarts: the name of its pod without the ordinal.',
+    why: 'Name of this member: its pod name without the ordinal. It is stable across restarts.',
   }),
   shard: textOption({
     pattern: /^[a-z0-9]{1,16}$/,
@@ -41,7 +41,7 @@ const IDENTITY = {
   cluster: textOption({
     pattern: NAME,
     rule: NAME_RULE,
-    why: 'Name of the cluster; the label memorycluster of metrics.',
+    why: 'Name of the cluster, used as the metric label memorycluster.',
   }),
   namespace: textOption({
     default: 'default',
@@ -52,7 +52,7 @@ const IDENTITY = {
   kind: choiceOption({
     of: ['data', 'log'],
     default: 'data',
-    why: 'A data member holds keyspace and log and may be primary; a log member only holds the log and votes.',
+    why: 'A data member holds the keyspace and the log and can be the primary. A log member only holds the log and votes.',
   }),
   zone: textOption({
     default: '',
@@ -61,25 +61,25 @@ const IDENTITY = {
   dataDir: textOption({
     pattern: /./,
     rule: 'a path',
-    why: 'Directory of identity, transaction log and snapshots; one process at a time.',
+    why: 'Directory for the identity, transaction log and snapshots. Only one process can use it at a time.',
   }),
 } as const;
 
-/** Node's own rule for a missing address: `::` for both, `0.0.0.0` where the kernel has no IPv6. */
-const ANY = 'empty: every one, IPv4 and IPv6';
+/** Node's default for an unspecified address is `::` (dual stack), or `0.0.0.0` if the kernel has no IPv6. */
+const ANY = 'empty means all IPv4 and IPv6 addresses';
 
-/** Where this member listens, and how it proves who it is. */
+/** Options for listen addresses and TLS certificates. */
 const LISTENERS = {
   clientHost: textOption({ default: '', why: `Address that the client port listens on; ${ANY}.` }),
   clientPort: port(6379, 'Port for Redis clients.'),
   peerHost: textOption({
     default: '',
-    why: `Address that the peer port and the pulse port listen on; ${ANY}.`,
+    why: `Address that the peer port and the heartbeat port listen on; ${ANY}.`,
   }),
   peerPort: port(16379, 'Port for other members (mTLS).'),
   pulsePort: port(
     16380,
-    'Port for heartbeats of other members, which a thread answers while the member is busy (mTLS).',
+    'Port for heartbeats from other members (mTLS). The heartbeat thread answers them while the command thread is busy.',
   ),
   sentinelPort: numberOption({
     unit: 'port',
@@ -87,42 +87,42 @@ const LISTENERS = {
     min: 1,
     max: 65_535,
     zeroMeans: 'none',
-    why: 'Port where clients of Redis Sentinel ask for the primary, as the client port in address and TLS; only data members of a cluster of one shard listen on it.',
+    why: 'Port on which Redis Sentinel clients discover the primary. It uses the address and TLS settings of the client port. Only the data members of a single-shard cluster listen on it.',
   }),
   metricsHost: textOption({
     default: '',
     why: `Address that probes and metrics listen on; ${ANY}.`,
   }),
-  metricsPort: port(9121, 'Plain port of /livez, /readyz and /metrics.'),
+  metricsPort: port(9121, 'Plain HTTP port for /livez, /readyz and /metrics.'),
   adminHost: textOption({ default: '', why: `Address that the admin API listens on; ${ANY}.` }),
   adminPort: port(9443, 'Port of the admin API (mTLS).'),
   advertiseHost: textOption({
     default: '',
-    why: 'Name or address by which clients and members reach this member; empty: the address it listens on.',
+    why: 'Host name or address that clients and members use to reach this member; empty means the listen address.',
   }),
   clientTlsDir: textOption({
     default: '',
-    why: 'Directory with tls.crt, tls.key and ca.crt for the client port; empty: plaintext.',
+    why: 'Directory with tls.crt, tls.key and ca.crt for the client port; empty disables TLS.',
   }),
   clientAuth: choiceOption({
     of: ['none', 'optional', 'required'],
     default: 'none',
-    why: 'Whether clients must show a certificate that ca.crt has signed.',
+    why: 'Whether clients must present a certificate signed by ca.crt.',
   }),
   peerTlsDir: textOption({
     default: '',
-    why: 'Directory with tls.crt, tls.key and ca.crt for peer links, the pulse and the admin API; empty: plaintext, for tests only.',
+    why: 'Directory with tls.crt, tls.key and ca.crt for peer links, heartbeats and the admin API; empty disables TLS, for tests only.',
   }),
   tlsReloadMs: numberOption({
     unit: 'ms',
     default: 5000,
     min: 100,
     max: 3_600_000,
-    why: 'How often certificate files are read again; a changed one serves new connections without a restart.',
+    why: 'How often the certificate files are reloaded. New connections use a changed certificate without a restart.',
   }),
 } as const;
 
-/** What the engine promises and how much it holds. */
+/** Options for the engine's guarantees and capacity. */
 const ENGINE = {
   engine: choiceOption({
     of: ['redis', 'valkey'],
@@ -132,19 +132,19 @@ const ENGINE = {
   engineVersion: choiceOption({
     of: ['6.2', '7.0', '7.1', '7.2', '7.3'],
     default: '7.2',
-    why: 'Command level that INFO and HELLO report. With 7.3, SET has IFEQ, and there are DELIFEQ and the expiry of hash fields.',
+    why: 'Redis version that INFO and HELLO report. 7.3 adds SET IFEQ, DELIFEQ and hash field expiry.',
   }),
   clusterMode: choiceOption({
     of: ['yes', 'no'],
     default: 'yes',
-    why: 'no: clients see one plain Redis instead of a Redis Cluster: no slots, no redirects, any keys in one command; for a cluster of one shard.',
+    why: 'no selects standalone mode: clients see a single Redis without slots or redirects, and a command can use any keys. It requires a single shard.',
   }),
   maxmemory: bytesOption({
     default: 0,
     min: MIB,
     max: 1024 * GIB,
     zeroMeans: 'no limit',
-    why: 'Bytes of keys and values at which commands that take memory are refused; set by the operator from the memory limit.',
+    why: 'Memory for keys and values above which commands that need more memory are rejected. The operator derives it from the memory limit.',
   }),
   memoryLimit: bytesOption({
     default: 0,
@@ -156,101 +156,101 @@ const ENGINE = {
   durability: choiceOption({
     of: ['sync', 'async'],
     default: 'sync',
-    why: 'sync: a reply to a write waits until a majority has it on disk; async: it waits for the command and the lease alone, so that the last async-loss-bound-ms of acknowledged writes may be lost.',
+    why: 'sync: a write is acknowledged after a majority has it on disk. async: a write is acknowledged after it runs under a valid lease, so the last async-loss-bound-ms of acknowledged writes can be lost.',
   }),
   reads: choiceOption({
     of: ['lease', 'log'],
     default: 'lease',
-    why: 'lease: a primary answers reads from memory for as long as its clock says that nobody else can have been elected; log: each read waits for an entry of the transaction log as a write does, which is right on a machine whose clocks stand while it is paused, too.',
+    why: 'lease: the primary serves reads from memory while it holds its lease. log: each read waits for a log entry like a write, which is safe even if clocks stop while the machine is paused.',
   }),
   asyncLossBoundMs: numberOption({
     unit: 'ms',
     default: 1000,
     min: 10,
     max: 10_000,
-    why: 'With durability async: how much of what was acknowledged a lost primary may take with it. Writes wait while the oldest uncommitted one is older than half of this, and are refused when nothing is committed for so long.',
+    why: 'With durability async, the maximum period of acknowledged writes that a failed primary can lose. Writes wait while the oldest uncommitted write is older than half of this, and are rejected if nothing is committed for this long.',
   }),
   encryptionKeyFile: textOption({
     default: '',
-    why: 'File with the keys that encrypt transaction log and snapshots on disk (AES-256-GCM), a line `<keyId> <64 hexadecimal digits>` each: the first for new files, also when it has come since the start, the others for reading; empty: plaintext.',
+    why: 'File with the keys that encrypt the transaction log and snapshots on disk (AES-256-GCM), one `<keyId> <64 hexadecimal digits>` on each line. The first key encrypts new files, even if it was added after startup; the others only decrypt. Empty disables encryption.',
   }),
   ioThreads: numberOption({
     unit: 'count',
     default: 0,
     min: 1,
     max: 16,
-    zeroMeans: 'by processors',
-    why: 'Threads that serve clients, as in Redis: 1 runs commands, the others read, write and encrypt for it. By processors: 1 where there are fewer than four or only a few clients, else as many as there are, up to 5, or fewer on a small member (1 with 512 MiB, 2 with 1 GiB).',
+    zeroMeans: 'automatic',
+    why: 'Number of threads that serve clients, as in Redis: one runs commands, and the other I/O threads read, write and encrypt. Automatic: 1 with fewer than four CPUs or only a few clients; otherwise one for each CPU, up to 5, or fewer on a small member (1 with 512 MiB, 2 with 1 GiB).',
   }),
   enableTestCommands: choiceOption({
     of: ['no', 'yes'],
     default: 'no',
-    why: 'yes admits CONFIG and DEBUG, for test suites written for Redis; the operator never sets it.',
+    why: 'yes enables CONFIG and DEBUG for Redis test suites. The operator never sets it.',
   }),
   logLevel: choiceOption({
     of: ['debug', 'info', 'warn', 'error'],
     default: 'info',
-    why: 'Least severe log line that is written.',
+    why: 'Minimum severity of the lines that are logged.',
   }),
 } as const;
 
-/** Times of elections, leases, disks and shutdown. */
+/** Timeouts and intervals for elections, leases, disks and shutdown. */
 const TIMING = {
   electionTimeoutMs: numberOption({
     unit: 'ms',
     default: 400,
     min: 50,
     max: 60_000,
-    why: 'Shortest silence of the primary after which another member stands (drawn from [t, 1.5t)): failover in about 1.3 t. Longer than any stall of a loaded machine, or primaries change for nothing.',
+    why: 'Minimum time without contact from the primary before a member starts an election. The actual timeout is random in [t, 1.5t), so failover takes about 1.3t. Set it above the longest stall of a loaded machine to avoid needless failovers.',
   }),
   heartbeatMs: numberOption({
     unit: 'ms',
     default: 50,
     min: 5,
     max: 10_000,
-    why: 'How often a primary says that it is alive while it has anything to do; at most a quarter of electionTimeoutMs, so that lost ones do not matter.',
+    why: 'Interval between heartbeats of a primary that is not idle. At most a quarter of election-timeout-ms, so that a lost heartbeat does not cause an election.',
   }),
   leasePercent: numberOption({
     unit: 'percent',
     default: 80,
     min: 10,
     max: 90,
-    why: 'Part of electionTimeoutMs that a lease lasts from the sending of the round that a majority acknowledged; the rest is for clocks that run at different rates.',
+    why: 'Lease duration as a percentage of election-timeout-ms, counted from when the primary sent a round that a majority acknowledged. The remainder is the margin for clock drift.',
   }),
   standDelayMs: numberOption({
     unit: 'ms',
     default: 200,
     min: 0,
     max: 60_000,
-    why: 'How much later a log member stands, so that a data member wins where one can.',
+    why: 'Extra delay before a log member starts an election, so that a data member wins if possible.',
   }),
   maxStallMs: numberOption({
     unit: 'ms',
     default: 5000,
     min: 100,
     max: 600_000,
-    why: 'Longest silence of the command thread for which the pulse thread sends heartbeats in its name; a member that is busy for longer loses its shard. The time that it waits for a processor on a loaded machine does not count, up to four times as long in all.',
+    why: 'Longest stall of the command thread during which the heartbeat thread sends heartbeats on its behalf. A primary that stalls for longer is replaced. Time spent waiting for a CPU does not count, up to a total of four times this value.',
   }),
   clockJumpMs: numberOption({
     unit: 'ms',
     default: 250,
     min: 10,
     max: 60_000,
-    why: 'Difference between wall and monotonic clock that counts as a jump and drops the lease until a quorum round; no more than a quarter of what a lease is shorter than electionTimeoutMs counts, whatever is said here.',
+    why: 'Difference between the wall clock and the monotonic clock that counts as a clock jump and drops the lease until the next quorum round. The effective value is at most a quarter of the difference between election-timeout-ms and the lease duration.',
   }),
   diskStallMs: numberOption({
     unit: 'ms',
     default: 1000,
     min: 50,
     max: 600_000,
-    why: 'Age of the oldest unsynced write at which a primary hands over, and a member no longer stands.',
+    why: 'Age of the oldest unsynced write at which a primary transfers leadership and a member stops starting elections.',
   }),
   replicaMaxStalenessMs: numberOption({
     unit: 'ms',
     default: 5000,
     min: 100,
     max: 3_600_000,
-    why: 'A replica that has not heard from its primary for this long answers CLUSTERDOWN instead of old data.',
+    why: 'Time without contact from the primary after which a replica returns CLUSTERDOWN instead of stale data.',
   }),
   gossipMs: numberOption({
     unit: 'ms',
@@ -264,34 +264,34 @@ const TIMING = {
     default: 6000,
     min: 200,
     max: 600_000,
-    why: 'A peer link on which nothing arrived for this long is dialled again; above maxStallMs, or who is only busy is taken for gone.',
+    why: 'Time without incoming data after which a peer link is reconnected. Keep it above max-stall-ms, or a busy member is treated as down.',
   }),
   livenessSilenceMs: numberOption({
     unit: 'ms',
     default: 30_000,
     min: 1000,
     max: 3_600_000,
-    why: 'Silence of the command thread at which /livez fails and the kubelet restarts the container.',
+    why: 'Time for which the command thread can be unresponsive before /livez fails and the kubelet restarts the container.',
   }),
   handOverTimeoutMs: numberOption({
     unit: 'ms',
     default: 15_000,
     min: 0,
     max: 600_000,
-    why: 'How long a primary that is asked to stop waits for a caught-up member before it steps down.',
+    why: 'How long a stopping primary waits for a caught-up member to take over before it steps down.',
   }),
   farewellMs: numberOption({
     unit: 'ms',
     default: 3000,
     min: 0,
     max: 600_000,
-    why: 'How long a stopping member still answers MOVED, so that clients find the new primary without an error.',
+    why: 'Shutdown grace period in which a stopping member still returns MOVED, so that clients find the new primary without errors.',
   }),
 } as const;
 
 /**
- * MemoryDB's parameters: `spec.parameters`, the same on every member. They come with the settings in the log;
- * what reads them asks `ServerSettings`.
+ * MemoryDB-compatible parameters, set in `spec.parameters` and equal on every member. They are replicated with the
+ * settings in the log, and code reads them through `ServerSettings`.
  */
 const PARAMETERS = {
   maxmemoryPolicy: choiceOption({
@@ -299,22 +299,22 @@ const PARAMETERS = {
     default: 'noeviction',
     scope: 'cluster',
     change: 'live',
-    why: 'Which keys go when maxmemory is reached.',
+    why: 'Which keys are evicted when maxmemory is reached.',
   }),
-  maxmemorySamples: parameter('count', 3, 1, 64, 'Keys compared for one eviction.'),
+  maxmemorySamples: parameter('count', 3, 1, 64, 'Number of keys sampled for each eviction.'),
   lfuLogFactor: parameter(
     'count',
     10,
     0,
     1_000_000,
-    'With an LFU policy: the higher, the more uses it takes to count one more.',
+    'With an LFU policy, a higher factor requires more accesses to increment the frequency counter of a key.',
   ),
   lfuDecayTime: parameter(
     'count',
     1,
     0,
     1_000_000,
-    'With an LFU policy: minutes without a use that takes one off the count; 0: none does.',
+    'With an LFU policy, the idle minutes after which the frequency counter of a key is decremented; 0 disables decay.',
   ),
   idleTimeoutSeconds: numberOption({
     name: 'timeout',
@@ -325,7 +325,7 @@ const PARAMETERS = {
     zeroMeans: 'never',
     scope: 'cluster',
     change: 'live',
-    why: 'Idle time after which a client is closed, unless it waits for something.',
+    why: 'Idle time after which a client is disconnected, unless it is blocked or otherwise waiting for the server.',
   }),
   tcpKeepaliveSeconds: numberOption({
     name: 'tcp-keepalive',
@@ -336,7 +336,7 @@ const PARAMETERS = {
     zeroMeans: 'off',
     scope: 'cluster',
     change: 'live',
-    why: 'Silence after which the kernel asks whether a client is still there; for new connections.',
+    why: 'Idle time before the kernel sends TCP keepalive probes to a client. Applies to new connections.',
   }),
   notifyKeyspaceEvents: textOption({
     default: '',
@@ -351,7 +351,7 @@ const PARAMETERS = {
     10_000,
     -1,
     1_000_000_000,
-    'Commands that ran longer are in SLOWLOG; -1: none.',
+    'Execution time above which a command is recorded in SLOWLOG; -1 disables the log.',
   ),
   slowlogMaxLen: parameter('count', 128, 0, 100_000, 'Entries that SLOWLOG keeps.'),
   latencyMonitorThreshold: numberOption({
@@ -362,7 +362,7 @@ const PARAMETERS = {
     zeroMeans: 'off',
     scope: 'cluster',
     change: 'live',
-    why: 'Commands that took so long are events of LATENCY.',
+    why: 'Execution time at which a command is recorded as a LATENCY event.',
   }),
   acllogMaxLen: parameter('count', 128, 1, 10_000, 'Entries that ACL LOG keeps.'),
   activeExpireEffort: parameter(
@@ -370,7 +370,7 @@ const PARAMETERS = {
     1,
     1,
     10,
-    'Effort put into deleting expired keys: of 10 ms 2 with 1, 6 with 10 and whenever keys expire faster.',
+    'Effort spent on deleting expired keys. Of every 10 ms, effort 1 uses 2 ms and effort 10 uses 6 ms. Up to 6 ms are also used whenever keys expire faster than they are deleted.',
   ),
   protoMaxBulkLen: bytesOption({
     default: 512 * MIB,
@@ -386,64 +386,64 @@ const PARAMETERS = {
     max: 2 * GIB - MIB,
     scope: 'cluster',
     change: 'live',
-    why: 'Largest command or transaction; a client that sends more is closed. The default is lowered to fit a small member (LIMITS.md).',
+    why: 'Largest command or transaction. A client that sends more is disconnected. The default is lowered to fit a small member (LIMITS.md).',
   }),
   clientOutputBufferLimitPubsubHardLimit: bufferOption(
     32 * MIB,
-    'Messages that may wait for one subscriber; with more he is closed.',
+    'Maximum size of the messages queued for one subscriber. A subscriber that exceeds it is disconnected.',
   ),
   clientOutputBufferLimitPubsubSoftLimit: bufferOption(
     8 * MIB,
-    'The same, when it has been more for as long as the next parameter says.',
+    'A subscriber whose queued messages exceed this size for client-output-buffer-limit-pubsub-soft-seconds is disconnected.',
   ),
   clientOutputBufferLimitPubsubSoftSeconds: parameter(
     's',
     60,
     0,
     1_000_000,
-    'How long that may be.',
+    'How long a subscriber can stay above client-output-buffer-limit-pubsub-soft-limit.',
   ),
   hashMaxListpackEntries: parameter(
     'count',
     512,
     0,
     1_000_000,
-    'Largest hash that OBJECT ENCODING calls listpack.',
+    'Maximum number of fields in a hash that OBJECT ENCODING reports as listpack.',
   ),
   hashMaxListpackValue: parameter(
     'count',
     64,
     0,
     1_000_000,
-    'Longest field or value in such a hash.',
+    'Maximum length of a field or value in a hash that OBJECT ENCODING reports as listpack.',
   ),
   zsetMaxListpackEntries: parameter(
     'count',
     128,
     0,
     1_000_000,
-    'Largest sorted set that OBJECT ENCODING calls listpack.',
+    'Maximum number of members in a sorted set that OBJECT ENCODING reports as listpack.',
   ),
   zsetMaxListpackValue: parameter(
     'count',
     64,
     0,
     1_000_000,
-    'Longest member of such a sorted set.',
+    'Maximum length of a member in a sorted set that OBJECT ENCODING reports as listpack.',
   ),
   setMaxIntsetEntries: parameter(
     'count',
     512,
     0,
     1_000_000,
-    'Largest set of integers that OBJECT ENCODING calls intset.',
+    'Maximum number of members in a set of integers that OBJECT ENCODING reports as intset.',
   ),
   trackingTableMaxKeys: parameter(
     'count',
     1_000_000,
     1,
     100_000_000,
-    'Keys remembered for client-side caching.',
+    'Maximum number of keys tracked for client-side caching.',
   ),
 } as const;
 
@@ -510,7 +510,7 @@ function parameter(
   });
 }
 
-/** What may wait for a client of some class. */
+/** Declares an output buffer limit for one class of clients. */
 function bufferOption(value: number, why: string): OptionRow<number> {
   return bytesOption({
     default: value,

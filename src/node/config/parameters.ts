@@ -1,6 +1,6 @@
 /**
- * Parameters: the options of scope `cluster`, as `spec.parameters` and CONFIG GET spell them. They reach
- * the members as log entries, so every member reads the same text.
+ * Validates and applies parameters, which are the options with scope `cluster`, under the names that `spec.parameters`
+ * and CONFIG GET use. Parameters are replicated as log entries, so every member has the same values.
  */
 import { optionKey, optionName } from './arguments.ts';
 import { OPTION_KEYS, optionRow } from './options.ts';
@@ -11,7 +11,7 @@ export const PARAMETER_KEYS: readonly OptionKey[] = OPTION_KEYS.filter(
   (key) => optionRow(key).scope === 'cluster',
 );
 
-/** One sentence for each parameter that is unknown or breaks its rule; none: all are right. */
+/** Returns one error message for each unknown or invalid parameter. */
 export function checkParameters(parameters: Readonly<Record<string, string>>): string[] {
   const broken: string[] = [];
   for (const [name, text] of Object.entries(parameters)) {
@@ -27,8 +27,8 @@ export function checkParameters(parameters: Readonly<Record<string, string>>): s
 }
 
 /**
- * `options` with `parameters` over them. What a newer version wrote and this one does not understand
- * keeps its value: {@link checkParameters} has refused real mistakes before they were logged.
+ * Returns `options` overridden by `parameters`. Unknown or invalid parameters are ignored: they come from a newer
+ * version, because {@link checkParameters} rejects real mistakes before they are logged.
  */
 export function withParameters(
   options: Options,
@@ -44,7 +44,7 @@ export function withParameters(
   return changed as Options;
 }
 
-/** Those of `parameters` that exist and are well-formed, in the order of their names. */
+/** Returns the known, valid parameters, sorted by name. */
 export function effectiveParameters(
   parameters: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
@@ -54,7 +54,7 @@ export function effectiveParameters(
   return Object.fromEntries(named.toSorted(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** The others, as `status.inactiveFields` names them. */
+/** Returns the unknown or invalid parameters, as paths for `status.inactiveFields`. */
 export function inactiveParameters(parameters: Readonly<Record<string, string>>): string[] {
   const effective = effectiveParameters(parameters);
   const names = Object.keys(parameters).filter((name) => !Object.hasOwn(effective, name));

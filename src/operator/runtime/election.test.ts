@@ -26,7 +26,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-/** A lease that ends within the test. One that must not end is as long as in the operator. */
+/** A lease that expires during the test. Tests in which it must not expire use the operator's defaults. */
 const SHORT = { leaseMs: 300, renewMs: 200 };
 
 function candidate(identity: string, times: Partial<typeof SHORT> = {}): Election {
@@ -48,7 +48,7 @@ function candidate(identity: string, times: Partial<typeof SHORT> = {}): Electio
   return election;
 }
 
-test('one of two leads; the other takes over when the first gives the lease up', async () => {
+test('one of two candidates leads, and the other takes over when the first releases the lease', async () => {
   const first = candidate('a');
   await expect.poll(() => told).toEqual(['a elected']);
   candidate('b');
@@ -57,7 +57,7 @@ test('one of two leads; the other takes over when the first gives the lease up',
   expect(stringAt(server.object(LEASE), 'spec', 'holderIdentity')).toBe('b');
 });
 
-test('a leader that cannot renew says that it lost, before another may lead', async () => {
+test('a leader that cannot renew reports the loss before another candidate can lead', async () => {
   candidate('a', SHORT);
   await expect.poll(() => told).toEqual(['a elected']);
   server.fault = () => 'handled';
@@ -67,7 +67,7 @@ test('a leader that cannot renew says that it lost, before another may lead', as
   await expect.poll(() => told).toContain('b elected');
 });
 
-test('a leader whose lease another took loses at once', async () => {
+test('a leader reports the loss immediately if another candidate holds its lease', async () => {
   candidate('a');
   await expect.poll(() => told).toEqual(['a elected']);
   const lease = server.object(LEASE);
@@ -77,6 +77,6 @@ test('a leader whose lease another took loses at once', async () => {
   await expect.poll(() => told).toEqual(['a elected', 'a lost']);
 });
 
-test('times have six digits after the point', () => {
+test('timestamps have six fractional digits', () => {
   expect(microTime(0)).toBe('1970-01-01T00:00:00.000000Z');
 });

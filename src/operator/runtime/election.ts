@@ -1,8 +1,10 @@
 /**
- * One leader among the operator's replicas, by a Lease: 15 s long, renewed within 10 s, tried every 2 s.
- * Optimistic by resourceVersion. A leader that could not renew in time has lost, whatever the Lease says:
- * the process must end, since another may already be acting.
- * A holder is judged by our own clock since we saw its record change, never by its timestamps.
+ * Elects one leader among the operator's replicas with a Kubernetes Lease. The Lease lasts 15 s, must be renewed within
+ * 10 s, and is tried every 2 s. Updates use optimistic concurrency on resourceVersion.
+ *
+ * A leader that fails to renew in time has lost, regardless of the Lease's content. Its process must exit, because
+ * another replica may already be leading. Expiry is measured on the local clock from the last observed change of the
+ * Lease, never from the timestamps in it.
  */
 import { delay, jittered } from '#kube/backoff.ts';
 import type { KubeClient } from '#kube/client.ts';
@@ -15,19 +17,19 @@ export interface ElectionOptions {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly name: string;
-  /** This replica; unique (the pod's name). */
+  /** The unique name of this replica (its pod name). */
   readonly identity: string;
   readonly leaseMs?: number;
   readonly renewMs?: number;
   readonly retryMs?: number;
   readonly onElected: () => void;
-  /** Leadership is gone and cannot be had back: end the process. */
+  /** Called when leadership is permanently lost. The process must exit. */
   readonly onLost: (reason: string) => void;
   readonly log: { info(fields: object, message: string): void };
   readonly nowWallMs?: () => number;
 }
 
-/** RFC 3339 with microseconds: what the API server takes for a MicroTime (milliseconds alone fail). */
+/** Formats a Kubernetes MicroTime: RFC 3339 with microseconds. The API server rejects millisecond precision. */
 export function microTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace('Z', '000Z');
 }
@@ -37,16 +39,16 @@ export class Election {
   readonly #leaseMs: number;
   readonly #renewMs: number;
   readonly #retryMs: number;
-  /** The watchdog ends what takes too long; a busy server gets some time. */
+  /** The request timeout. It can be generous for a busy server, because the watchdog enforces the renewal deadline. */
   readonly #requestMs: number;
   readonly #abort = new AbortController();
   #loop: Promise<void> | null = null;
   #leading = false;
   #lease: KubeObject | null = null;
-  /** The record last seen, and when we saw it change. */
+  /** The last observed resourceVersion of the Lease, and the time when it changed. */
   #seenVersion = '';
   #seenAtMs = 0;
-  /** Runs from the start of the last renewal that went through: nothing slow can outlast it. */
+  /** Counts from the start of the last successful renewal, so a slow request cannot extend the leadership. */
   #watchdog: ReturnType<typeof setTimeout> | null = null;
 
   constructor(options: ElectionOptions) {
@@ -65,7 +67,7 @@ export class Election {
     this.#loop ??= this.#run();
   }
 
-  /** Stops; gives the Lease up so that another replica need not wait for its end. */
+  /** Stops the election and releases the Lease, so that another replica need not wait for it to expire. */
   async stop(): Promise<void> {
     this.#abort.abort();
     await this.#loop;
@@ -74,7 +76,7 @@ export class Election {
     try {
       await this.#write('', 1);
     } catch (error) {
-      this.#options.log.info({ code: errorCode(error) }, 'could not give the lease up');
+      this.#options.log.info({ code: errorCode(error) }, 'failed to release the lease');
     }
   }
 
@@ -111,11 +113,11 @@ export class Election {
     this.#options.onLost(reason);
   }
 
-  /** Takes or renews the Lease; false when another holds it or the server did not answer. */
+  /** Acquires or renews the Lease. Returns false if another replica holds it or the request fails. */
   async #attempt(): Promise<boolean> {
     const { identity } = this.#options;
     try {
-      // While it is ours the version that we wrote last tells whether anyone wrote since.
+      // The leader skips the read: the resourceVersion of its last write detects any other writer.
       if (!this.#leading || this.#lease === null) await this.#read();
       const holder = stringAt(this.#lease, 'spec', 'holderIdentity');
       if (holder !== '' && holder !== identity && !this.#isOver()) {
@@ -125,10 +127,10 @@ export class Election {
       await this.#write(identity, this.#leaseMs / 1000);
       return true;
     } catch (error) {
-      // Whatever it was, the next attempt starts from what the server has.
+      // After any error, the next attempt reads the Lease from the server again.
       this.#lease = null;
       const fields = { code: errorCode(error), conflict: isConflict(error) };
-      this.#options.log.info(fields, 'lease not written');
+      this.#options.log.info(fields, 'failed to acquire or renew the lease');
       return false;
     }
   }
@@ -151,7 +153,7 @@ export class Election {
     this.#seenAtMs = performance.now();
   }
 
-  /** The holder has not renewed for the length of the Lease, by our clock. */
+  /** Returns whether the holder has not renewed for the duration of the Lease, by the local clock. */
   #isOver(): boolean {
     const seconds = numberAt(this.#lease, 'spec', 'leaseDurationSeconds');
     return performance.now() - this.#seenAtMs > Math.max(seconds * 1000, this.#leaseMs);

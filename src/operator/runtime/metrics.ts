@@ -1,6 +1,6 @@
 /**
- * The operator's metrics: one table, from which the registry is made and the documentation rendered. All
- * names begin with `holdfast_operator_`; labels have few values.
+ * Declares the operator's metrics in one table, from which the registry and the documentation are built. All names
+ * start with `holdfast_operator_`, and all labels have low cardinality.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { ApplyObserver } from '#kube/apply.ts';
@@ -10,7 +10,7 @@ import type { WorkQueueObserver } from './workqueue.ts';
 export interface MetricInfo {
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** The unit of the value; part of the name where Prometheus wants it there. */
+  /** The unit of the value. It is also part of the name if Prometheus conventions require it. */
   readonly unit: string;
   readonly labels: readonly string[];
   readonly buckets?: readonly number[];
@@ -20,44 +20,44 @@ export interface MetricInfo {
 export const METRICS = {
   reconcile_total: {
     type: 'counter',
-    help: 'Looks at an object of ours, by how they ended (success, error).',
+    help: 'Number of reconciles, by kind and result (success or error).',
     unit: 'reconciles',
     labels: ['kind', 'result'],
   },
   reconcile_duration_seconds: {
     type: 'histogram',
-    help: 'How long one look at an object took.',
+    help: 'Duration of one reconcile.',
     unit: 'seconds',
     labels: ['kind'],
     buckets: [0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120],
   },
   workqueue_depth: {
     type: 'gauge',
-    help: 'Objects that wait to be looked at.',
+    help: 'Number of objects that are waiting to be reconciled.',
     unit: 'objects',
     labels: ['kind'],
   },
   workqueue_retries_total: {
     type: 'counter',
-    help: 'Looks that failed and will be repeated.',
+    help: 'Number of failed reconciles that were queued for a retry.',
     unit: 'retries',
     labels: ['kind'],
   },
   watch_restarts_total: {
     type: 'counter',
-    help: 'Watches on the API server that broke and were begun again, by why.',
+    help: 'Number of API server watches that ended and were restarted, by error code.',
     unit: 'restarts',
     labels: ['kind', 'code'],
   },
   relists_total: {
     type: 'counter',
-    help: 'Lists of all objects of a kind.',
+    help: 'Number of full list requests, by kind.',
     unit: 'lists',
     labels: ['kind'],
   },
   cache_missed_total: {
     type: 'counter',
-    help: 'Changes that a list found and no watch had told.',
+    help: 'Number of changes that a full list found and the watch had missed.',
     unit: 'changes',
     labels: ['kind'],
   },
@@ -69,69 +69,69 @@ export const METRICS = {
   },
   apply_total: {
     type: 'counter',
-    help: 'Owned objects compared with what they shall be, by what came of it (created, changed, unchanged).',
+    help: 'Number of owned objects compared with their desired state, by outcome (created, changed or unchanged).',
     unit: 'objects',
     labels: ['kind', 'outcome'],
   },
   is_leader: {
     type: 'gauge',
-    help: '1 when this replica of the operator acts, 0 when it stands by.',
+    help: '1 if this operator replica is the leader, 0 if it is on standby.',
     unit: '',
     labels: [],
   },
   memorycluster_ready: {
     type: 'gauge',
-    help: '1 when the condition Ready is True: all slots of the cluster are served, and somebody may connect.',
+    help: '1 if the Ready condition is True: all slots are served, and at least one user can connect.',
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },
   memorycluster_stalled: {
     type: 'gauge',
-    help: '1 when the operator cannot go on with the cluster without help.',
+    help: '1 if the operator cannot make progress on the cluster until an administrator intervenes.',
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },
   memorycluster_shards: {
     type: 'gauge',
-    help: 'Shards of the cluster, by whether they serve (ready: true, false).',
+    help: 'Number of shards in the cluster, by whether they are serving (ready: true or false).',
     unit: 'shards',
     labels: ['namespace', 'memorycluster', 'ready'],
   },
   memorycluster_wanted_shards: {
     type: 'gauge',
     help:
-      'Shards of the present size that the data wants: more than there are when those would be over 70 % full, fewer ' +
-      'only when these would be at most half full. Not there while a shard has no primary.',
+      'Recommended number of shards of the current size. It is higher than the current number if the shards are over 70% full, ' +
+      'and lower only if the remaining shards would be at most half full. Absent while a shard has no primary.',
     unit: 'shards',
     labels: ['namespace', 'memorycluster'],
   },
   memorycluster_shard_serving: {
     type: 'gauge',
-    help: '1 when the shard has a primary that serves, 0 when it has none; not there while the shard is not formed yet, suspended or on its way out.',
+    help: '1 if the shard has a serving primary, 0 if not. Absent while the shard is not formed yet, is suspended or is being removed.',
     unit: '',
     labels: ['namespace', 'memorycluster', 'shard'],
   },
   memorycluster_backup_healthy: {
     type: 'gauge',
-    help: '1 when automatic snapshots succeed, 0 when not; not there where none are asked for, or none is due yet.',
+    help: '1 if automatic snapshots succeed, 0 if not. Absent if they are disabled or none is due yet.',
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },
   memorycluster_backup_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the newest backup of the cluster that has a Snapshot was complete, in seconds since the Unix epoch; 0: never.',
+    help: 'Unix time at which the newest backup of the cluster completed; 0 if there is none. Only backups that have a Snapshot count.',
     unit: 'seconds',
     labels: ['namespace', 'memorycluster'],
   },
   memorycluster_backup_verified_timestamp_seconds: {
     type: 'gauge',
-    help: 'When a backup of the cluster that has a Snapshot was last read back and found whole, in seconds since the Unix epoch; 0: never.',
+    help: 'Unix time of the last successful verification of a backup of the cluster; 0 if there is none. Only backups that have a Snapshot count.',
     unit: 'seconds',
     labels: ['namespace', 'memorycluster'],
   },
   member_requests_failed_total: {
     type: 'counter',
-    help: 'Calls of members that failed, by why.',
+    help: 'Number of failed admin API requests to members, by error code.',
     unit: 'calls',
     labels: ['code'],
   },
@@ -176,7 +176,7 @@ export class Metrics implements ReflectorObserver, WorkQueueObserver, ApplyObser
     this.#gauges.get(name)?.set(labels, value);
   }
 
-  /** Forgets a series, so that a deleted object leaves no value behind. */
+  /** Removes a series, so that a deleted object leaves no value behind. */
   drop(name: MetricName, labels: Readonly<Record<string, string>>): void {
     this.#gauges.get(name)?.remove(labels);
   }
@@ -215,17 +215,17 @@ export class Metrics implements ReflectorObserver, WorkQueueObserver, ApplyObser
   }
 }
 
-/** docs/OPERATOR-METRICS.md. */
+/** Renders docs/OPERATOR-METRICS.md. */
 export function renderMetrics(): string {
   const rows = (Object.entries(METRICS) as [MetricName, MetricInfo][]).map(([key, info]) => {
     const labels = info.labels.map((label) => `\`${label}\``).join(', ');
     return `| \`${METRIC_PREFIX}${key}\` | ${info.type} | ${info.unit} | ${labels} | ${info.help} |`;
   });
   return [
-    '# Metrics of the operator',
+    '# Operator metrics',
     '',
-    'Served on its metrics port at `/metrics`. Generated from `src/operator/runtime/metrics.ts` by `npm run generate`;',
-    'those of nodes are in [METRICS.md](METRICS.md).',
+    'The operator serves these metrics at `/metrics` on its metrics port. `npm run generate` creates this page from `src/operator/runtime/metrics.ts`.',
+    'The metrics of members are in [METRICS.md](METRICS.md).',
     '',
     '| metric | type | unit | labels | meaning |',
     '|---|---|---|---|---|',

@@ -1,7 +1,8 @@
 /**
- * The operator's process: reflectors on every replica, so that a new leader has warm caches; queues on the
- * leader alone. The skeleton (start, stop, resource events, finalizers, status) is @dot-i/k8s-operator's; its
- * watch loop is not used, because it ends the process on a reset connection and retries nothing.
+ * Runs the lifecycle of the operator process. Every replica runs the reflectors, so that a new leader has warm caches;
+ * only the leader runs the work queues. The base class (start, stop, resource events, finalizers, status) comes from
+ * the package `@dot-i/k8s-operator`. Its watch loop is not used, because it exits the process on a connection reset and
+ * never retries.
  */
 import skeleton from '@dot-i/k8s-operator';
 import type { OperatorLogger, ResourceMeta } from '@dot-i/k8s-operator';
@@ -23,7 +24,7 @@ export interface OperatorLog {
 
 export interface ProcessOptions {
   readonly log: OperatorLog;
-  /** null: no election, this process always leads (one replica, tests). */
+  /** Null disables the election, so this process always leads (a single replica, or tests). */
   readonly election: {
     readonly namespace: string;
     readonly name: string;
@@ -34,13 +35,13 @@ export interface ProcessOptions {
   readonly onRequest?: RequestObserver;
 }
 
-/** What runs inside the process. */
+/** The components that the process starts and stops. */
 export interface Parts {
   readonly reflectors: readonly Reflector[];
   readonly queues: readonly WorkQueue[];
 }
 
-/** Start order: reflectors, caches full, election, queues. Stop order: the reverse. */
+/** Starts the reflectors, waits for their caches to sync, runs the election and starts the queues. Stops in reverse. */
 export abstract class OperatorProcess extends skeleton.default {
   readonly client: KubeClient;
   protected readonly log: OperatorLog;
@@ -91,7 +92,7 @@ export abstract class OperatorProcess extends skeleton.default {
     for (const queue of this.#parts.queues) queue.start();
   }
 
-  /** True when every cache has been filled once. */
+  /** True after every cache has synced once. */
   get ready(): boolean {
     const { reflectors } = this.#parts;
     return reflectors.length > 0 && reflectors.every((reflector) => reflector.synced);
@@ -103,7 +104,7 @@ export abstract class OperatorProcess extends skeleton.default {
     return performance.now() - last;
   }
 
-  /** Ends intake, waits up to `drainMs` for work under way, gives the Lease up. */
+  /** Stops the queues, waits up to `drainMs` for running reconciles, and releases the Lease. */
   async shutDown(drainMs = 20_000): Promise<void> {
     this.#stopping = true;
     const drained = Promise.all(this.#parts.queues.map((queue) => queue.stop()));
@@ -119,7 +120,7 @@ export abstract class OperatorProcess extends skeleton.default {
     this.client.close();
   }
 
-  /** The package writes the status to `k8sApi.basePath`, which client-node 2 does not have. */
+  /** Overridden because the base class uses `k8sApi.basePath`, which client-node 2 does not have. */
   protected override async setResourceStatus(
     meta: ResourceMeta,
     status: unknown,
@@ -140,7 +141,7 @@ export abstract class OperatorProcess extends skeleton.default {
     return { ...meta, resourceVersion: object.metadata.resourceVersion ?? '' };
   }
 
-  /** As the package's, with our client: an error is thrown, so that the finalizer is tried again. */
+  /** Overridden to use the operator's client and to throw on failure, so that the finalizer update is retried. */
   protected override async setResourceFinalizers(
     meta: ResourceMeta,
     finalizers: string[],

@@ -39,18 +39,18 @@ async function written(): Promise<readonly unknown[]> {
   return (await client.request<{ items: unknown[] }>({ method: 'GET', path })).items;
 }
 
-test('what happens a second time is a second Event', async () => {
+test('a repeated occurrence creates a second Event', async () => {
   for (const version of [1, 1, 2]) await record(version);
   expect(await written()).toHaveLength(2);
 });
 
-test('a deed is told once, however many looks plan it', async () => {
+test('an action creates one Event, however many reconciles plan it', async () => {
   for (const version of [1, 2, 3]) await record(version, { ...EVENT, occasion: 'pod-1' });
   await record(3, { ...EVENT, occasion: 'pod-2' });
   expect(await written()).toHaveLength(2);
 });
 
-test('what flaps is counted by the tenth Event', async () => {
+test('repetitions after the tenth Event are counted in its series', async () => {
   for (let version = 1; version <= 14; version++) await record(version);
   const events = await written();
   expect(events).toHaveLength(10);

@@ -1,7 +1,7 @@
 /**
- * Kubernetes Events. Each time that something happens is an Event of its own, so that they tell a story in its
- * order. What flaps (the same object, type, reason and note, again and again) is counted in a series instead. An
- * Event that cannot be written is dropped: conditions say the same.
+ * Records Kubernetes Events. Each occurrence gets its own Event, so that the Events show the history in order. Frequent
+ * repetitions (the same object, type, reason and note) are counted in a series instead. An Event that cannot be written
+ * is dropped, because the conditions carry the same information.
  */
 import { createHash } from 'node:crypto';
 import type { KubeClient } from '#kube/client.ts';
@@ -17,26 +17,26 @@ export interface EventInput {
   readonly reason: string;
   /** What the operator was doing, CamelCase. */
   readonly action: string;
-  /** For people; at most 1024 bytes. */
+  /** The human-readable message; at most 1024 bytes. */
   readonly note: string;
   /**
-   * Of a deed that may be planned at several looks: the uid of what it is done to. Without it the event tells of a
-   * change of status, and its occasion is the version of the object that was changed.
+   * Identifies the occurrence, for deduplication. For an action that several reconciles may plan, it is the UID of the
+   * action's target. If it is absent, the Event reports a status change, and the object's resourceVersion is used.
    */
   readonly occasion?: string;
 }
 
-/** Of events that say the same. */
+/** The state of a group of identical Events. */
 interface Written {
-  /** When the first one of the period was. */
+  /** The time of the first Event in the current period. */
   readonly sinceMs: number;
   readonly count: number;
-  /** Of the last Event. */
+  /** The name of the last Event. */
   readonly name: string;
   readonly occasion: string;
 }
 
-/** So many that say the same are written in a period; the last one counts the others. */
+/** The maximum number of identical Events in a period. The last Event counts further repetitions. */
 const MOST_ALIKE = 10;
 const PERIOD_MS = 600_000;
 const KEPT = 2000;
@@ -107,7 +107,10 @@ export class Recorder {
       );
     } catch (error) {
       if (isNotFound(error)) this.#written.delete(key);
-      this.#log.debug({ reason: event.reason, code: errorCode(error) }, 'event not written');
+      this.#log.debug(
+        { reason: event.reason, code: errorCode(error) },
+        'failed to record the event',
+      );
     }
   }
 

@@ -25,7 +25,7 @@ function gate(): { opened: Promise<void>; open: () => void } {
   return { opened, open };
 }
 
-test('a key added many times before its turn is worked on once', async () => {
+test('a key that is added many times while it waits is processed once', async () => {
   const worked: string[] = [];
   const queue = queueOf(async (key) => {
     worked.push(key);
@@ -39,7 +39,7 @@ test('a key added many times before its turn is worked on once', async () => {
   await expect.poll(() => worked.filter((key) => key === 'a').length).toBe(1);
 });
 
-test('a key is never worked on twice at once, and an add meanwhile is not lost', async () => {
+test('a key is never processed concurrently, and an add during processing is not lost', async () => {
   const first = gate();
   let active = 0;
   let most = 0;
@@ -61,7 +61,7 @@ test('a key is never worked on twice at once, and an add meanwhile is not lost',
   await queue.stop();
 });
 
-test('different keys are worked on at the same time, up to the concurrency', async () => {
+test('different keys are processed in parallel, up to the concurrency limit', async () => {
   const release = gate();
   let active = 0;
   const queue = queueOf(async () => {
@@ -78,7 +78,7 @@ test('different keys are worked on at the same time, up to the concurrency', asy
   await queue.stop();
 });
 
-test('a failed key comes back until it succeeds', async () => {
+test('a failed key is retried until it succeeds', async () => {
   let runs = 0;
   const queue = queueOf(async () => {
     runs++;
@@ -91,7 +91,7 @@ test('a failed key comes back until it succeeds', async () => {
   await queue.stop();
 });
 
-test('a success that names a time comes back then, an earlier plan wins over a later one', async () => {
+test('a key is requeued after the delay that its handler returns, and the earliest delay wins', async () => {
   let runs = 0;
   const queue = queueOf(async () => {
     runs++;

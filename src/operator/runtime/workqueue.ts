@@ -1,15 +1,16 @@
 /**
- * Keys to look at. A key is in the queue once however often it is added; one key is never worked on
- * twice at a time (an add meanwhile brings it back afterwards); a failure brings it back later, each time
- * later still. `requeueAfterMs` of a success brings it back then, unless something adds it before.
+ * Implements the work queue of keys to reconcile. A key is queued once, however often it is added. A key is never
+ * processed concurrently; if it is added during processing, it is processed again afterwards. A failed key is retried
+ * with exponential backoff. A successful handler can return a delay after which the key is requeued, unless it is added
+ * earlier.
  */
 import { Backoff } from '#kube/backoff.ts';
 import type { Random } from '#kube/backoff.ts';
 
-/** Works on a key; resolves to when to look again (null: only when something changes). */
+/** Processes a key. Resolves to the requeue delay in milliseconds, or null to wait for the next change. */
 export type Handler = (key: string) => Promise<number | null>;
 
-/** What the metrics want to know. */
+/** Receives the queue's metrics. */
 export interface WorkQueueObserver {
   depth(name: string, depth: number): void;
   retried(name: string): void;
@@ -36,7 +37,7 @@ export class WorkQueue {
   readonly #options: WorkQueueOptions;
   readonly #waiting = new Set<string>();
   readonly #active = new Set<string>();
-  /** Keys added while they were being worked on. */
+  /** Keys that were added while they were being processed. */
   readonly #again = new Set<string>();
   readonly #timers = new Map<string, Timer>();
   readonly #backoffs = new Map<string, Backoff>();
@@ -47,12 +48,12 @@ export class WorkQueue {
     this.#options = options;
   }
 
-  /** Keys that wait, not counting those for later. */
+  /** The number of waiting keys, excluding delayed keys. */
   get depth(): number {
     return this.#waiting.size + this.#again.size;
   }
 
-  /** Puts the key into the queue now; a plan for later is dropped. */
+  /** Queues the key now, and cancels any delayed add. */
   add(key: string): void {
     this.#cancelTimer(key);
     if (this.#active.has(key)) this.#again.add(key);
@@ -61,7 +62,7 @@ export class WorkQueue {
     this.#pump();
   }
 
-  /** Puts the key into the queue in `delayMs`, or earlier if it is already due earlier. */
+  /** Queues the key after `delayMs`, unless it is already due earlier. */
   addAfter(key: string, delayMs: number): void {
     if (this.#waiting.has(key) || this.#again.has(key)) return;
     const dueMs = performance.now() + delayMs;
@@ -75,13 +76,13 @@ export class WorkQueue {
     this.#timers.set(key, { dueMs, handle });
   }
 
-  /** Begins to work on keys; until then they only collect. */
+  /** Starts processing. Until then, added keys only accumulate. */
   start(): void {
     this.#running = true;
     this.#pump();
   }
 
-  /** Takes no more keys; resolves when those being worked on are done. */
+  /** Stops processing new keys, and resolves when the active keys are done. */
   async stop(): Promise<void> {
     this.#running = false;
     for (const key of this.#timers.keys()) this.#cancelTimer(key);

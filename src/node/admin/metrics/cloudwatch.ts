@@ -1,14 +1,14 @@
 /**
- * What CloudWatch tells of a node of MemoryDB, as expressions over our metrics: for who brings dashboards and alarms
- * along. `test/metrics` asks a real Prometheus each of them.
+ * Maps the CloudWatch metrics of a MemoryDB node to PromQL over Holdfast's metrics, for users who migrate their
+ * dashboards and alarms. `test/metrics` runs each expression against a real Prometheus.
  */
 
 export interface CloudWatchRow {
-  /** Names in CloudWatch; several only where there is nothing like them. */
+  /** The CloudWatch metric names. A row has several names only if they have no equivalent. */
   readonly names: readonly string[];
-  /** PromQL, in the unit of CloudWatch, for each member; null: there is nothing like it. */
+  /** PromQL that returns one series for each member, in CloudWatch's unit; null if there is no equivalent. */
   readonly expression: string | null;
-  /** What is different, or why there is nothing. */
+  /** Explains a difference, or why there is no equivalent. */
   readonly note?: string;
 }
 
@@ -28,7 +28,7 @@ function burst(name: string, metric: string): CloudWatchRow {
   return {
     names: [name],
     expression: `max_over_time(irate(${metric}[1m])[1m:15s])`,
-    note: 'As short as the time between two scrapes.',
+    note: 'The resolution is the scrape interval.',
   };
 }
 
@@ -44,7 +44,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['PrimaryLinkHealthStatus'],
     expression: 'holdfast_peer_link_up and on (instance) holdfast_role{role="primary"} == 1',
-    note: "1 for each `peer` that a primary reaches. MemoryDB's is about a copy from a Redis elsewhere, which Holdfast does not take.",
+    note: "1 for each `peer` that the primary can reach. MemoryDB's metric is about replication from an external Redis, which Holdfast does not support.",
   },
   { names: ['BytesUsedForMemoryDB'], expression: 'holdfast_memory_used_bytes' },
   {
@@ -58,7 +58,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['DB0AverageTTL'],
     expression: '1000 * holdfast_average_ttl_seconds',
-    note: 'Of all databases.',
+    note: 'Covers all databases.',
   },
   counted('KeyspaceHits', 'holdfast_keyspace_hits_total'),
   counted('KeyspaceMisses', 'holdfast_keyspace_misses_total'),
@@ -75,7 +75,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['ReplicationLag'],
     expression: 'holdfast_replication_lag_seconds',
-    note: 'The primary has it; `peer` names the replica or log member.',
+    note: 'Exported by the primary; `peer` names the replica or log member.',
   },
   counted('ReplicationBytes', 'holdfast_peer_output_bytes_total'),
   {
@@ -85,9 +85,9 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['ReplicationDelayedWriteCommands'],
     expression: '100 * rate(holdfast_throttled_seconds_total[1m])',
-    note: 'Not how many writes had to wait, but in what part of the time (%) they had to.',
+    note: 'The percentage of time in which writes were throttled, not the number of delayed writes.',
   },
-  none(['MultiRegionClusterReplicationLag'], 'A cluster is in one Kubernetes cluster.'),
+  none(['MultiRegionClusterReplicationLag'], 'A cluster runs within one Kubernetes cluster.'),
   latency(
     'SuccessfulReadRequestLatency',
     'holdfast_command_duration_by_access_seconds_bucket{access="read"}',
@@ -96,7 +96,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   latency(
     'SuccessfulWriteRequestLatency',
     'holdfast_commit_duration_seconds_bucket',
-    'The 99th percentile of the wait for the disks; the command itself takes some microseconds more.',
+    'The 99th percentile of the commit latency. The command itself adds a few microseconds.',
   ),
   {
     names: ['ErrorCount'],
@@ -107,7 +107,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   counted('KeyAuthorizationFailures', 'holdfast_denied_total{reason="key"}'),
   none(
     ['BytesReadFromDisk', 'BytesWrittenToDisk', 'NumItemsReadFromDisk', 'NumItemsWrittenToDisk'],
-    'They are about values that were moved from memory to a disk; all of ours are in memory.',
+    'These measure data tiering. Holdfast keeps all values in memory.',
   ),
   {
     names: ['EvalBasedCmds'],
@@ -119,7 +119,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   counted('SetTypeCmds', 'holdfast_commands_by_access_total{access="write"}'),
   group('HashBasedCmds', 'hash'),
   group('HyperLogLogBasedCmds', 'hyperloglog'),
-  none(['JsonBasedCmds', 'JsonBasedGetCmds', 'JsonBasedSetCmds'], 'There is no type for JSON.'),
+  none(['JsonBasedCmds', 'JsonBasedGetCmds', 'JsonBasedSetCmds'], 'Holdfast has no JSON type.'),
   group('KeyBasedCmds', 'generic'),
   group('ListBasedCmds', 'list'),
   group('PubSubBasedCmds', 'pubsub'),
@@ -132,7 +132,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
       'SearchNumberOfIndexedKeys',
       'SearchTotalIndexSize',
     ],
-    'There is no search.',
+    'Holdfast has no search commands.',
   ),
   group('SetBasedCmds', 'set'),
   group('SortedSetBasedCmds', 'sorted-set'),
@@ -145,7 +145,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['CPUUtilization'],
     expression: '100 * rate(process_cpu_seconds_total[1m])',
-    note: 'Of one processor: two that are busy are 200.',
+    note: 'A percentage of one CPU: two busy CPUs are 200.',
   },
   {
     names: ['FreeableMemory'],
@@ -167,17 +167,17 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
       'NetworkConntrackAllowanceExceeded',
       'NetworkPacketsPerSecondAllowanceExceeded',
     ],
-    'They are limits of machines at AWS, which a pod does not see.',
+    'These are limits of AWS instances, which a pod cannot observe.',
   ),
 ];
 
-/** The chapter of docs/METRICS.md. */
+/** Renders the CloudWatch section of docs/METRICS.md. */
 export function renderCloudWatch(): string[] {
   return [
-    '## If you know the metrics of MemoryDB',
+    '## Equivalents of MemoryDB metrics',
     '',
-    'What CloudWatch shows of a node, for each member and in the same unit. Counts are those of a minute. Scrape at least every',
-    '30 seconds, or take a longer time than `[1m]`.',
+    'Each expression returns the CloudWatch node metric for each member, in the same unit. Counts are per minute. Scrape at least every',
+    '30 seconds, or use a range longer than `[1m]`.',
     '',
     '| CloudWatch | Prometheus | |',
     '|---|---|---|',

@@ -14,7 +14,7 @@ function idOf(name: string): number {
   throw new Error(`no command ${name}`);
 }
 
-test('groups and accesses are sums over their commands', () => {
+test('the metrics by group and by access type are sums over their commands', () => {
   const statistics = new CommandStatistics(commands.size);
   const run = (name: string, times: number): void => {
     const id = idOf(name);
@@ -38,7 +38,7 @@ test('groups and accesses are sums over their commands', () => {
   expect(timed).toBe(8);
   expect(durations['write'].sumSeconds).toBeCloseTo(8 * 0.00002);
   expect(figures.errorsTotal).toEqual({ OOM: 0, NOREPLICAS: 0, WRONGTYPE: 1 });
-  // the same series are there before the first command, so that it is seen as a rise
+  // The same series exist before the first command, so that the first command shows as an increase.
   const before = commandFigures(null, options);
   expect(Object.keys(before.commandsByGroupTotal)).toEqual(Object.keys(groups));
   expect(before.commandsByAccessTotal).toEqual({ read: 0, write: 0, other: 0 });

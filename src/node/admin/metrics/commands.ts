@@ -1,8 +1,8 @@
-/** What commands did, by command, by group and by access: summed up at a scrape from what is counted by command. */
+/** Aggregates the per-command counters into metrics by command, by group and by access type, at scrape time. */
 import type { HistogramCounts } from '#base/histogram.ts';
 import type { MetricsSample } from './metrics.ts';
 
-/** Commands by the ids that statistics are kept by. */
+/** Looks up commands by the IDs that index the statistics. */
 export interface CommandGroups {
   readonly size: number;
   byId(id: number): {
@@ -13,7 +13,7 @@ export interface CommandGroups {
   };
 }
 
-/** See `CommandStatistics` (session/statistics.ts). */
+/** See `CommandStatistics` in the session module. */
 export interface CommandCounts {
   readonly calls: ArrayLike<number>;
   readonly failed: ArrayLike<number>;
@@ -45,7 +45,7 @@ interface Sum {
   sumSeconds: number;
 }
 
-/** @param statistics null before there is a member that runs commands */
+/** @param statistics null until the member has been created. */
 export function commandFigures(
   statistics: CommandCounts | null,
   { commands, durationBoundsSeconds: boundsSeconds }: CommandFiguresOptions,
@@ -59,7 +59,7 @@ export function commandFigures(
   const byAccess = { read: newSum(), write: newSum(), other: newSum() };
   for (let id = 0; id < commands.size; id++) {
     const { fullName, isWrite, isReadOnly, spec } = commands.byId(id);
-    // all groups are there from the start: a rate needs a first 0
+    // Export every group from the start, because rate() needs an initial 0.
     byGroup[spec.group] ??= 0;
     if (statistics === null) continue;
     const calls = statistics.calls[id];
@@ -92,7 +92,7 @@ export function commandFigures(
   };
 }
 
-/** These are there from the start, so that the first one is seen as a rise. */
+/** These codes are exported from the start, so that the first error shows as an increase. */
 const ERRORS_FROM_START = { OOM: 0, NOREPLICAS: 0 };
 
 function accessOf(isWrite: boolean, isReadOnly: boolean): 'read' | 'write' | 'other' {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { hostFacts, swappedOf, trafficOf } from './host.ts';
 
-test('traffic is that of all interfaces but the loopback one', () => {
+test('traffic is summed over all interfaces except loopback', () => {
   const text = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 120507291334 106775200    0    0    0     0          0         0 120507291334 106775200    0    0    0     0       0          0
@@ -22,12 +22,12 @@ lab-c-0:   51944     255    0    0    0     0          0         0    99538     
   });
 });
 
-test('swapped memory is told in bytes, and is 0 where nobody says it', () => {
+test('swapped memory is reported in bytes, and is 0 if the kernel does not report it', () => {
   expect(swappedOf('VmRSS:\t   100 kB\nVmSwap:\t     8 kB\nThreads:\t1\n')).toBe(8192);
   expect(swappedOf('')).toBe(0);
 });
 
-test('the facts of this process are there', () => {
+test('CPU and memory metrics are reported for this process', () => {
   const facts = hostFacts(300, 100);
   expect(facts.commandThreadCpuSecondsTotal).toBeGreaterThan(0);
   expect(facts.memoryFragmentationRatio).toBeGreaterThan(1);

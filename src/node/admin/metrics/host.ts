@@ -1,4 +1,4 @@
-/** What the machine, or the pod, says of itself, for metrics: read at a scrape. */
+/** Reads the CPU, memory and network metrics of the process and its pod at scrape time. */
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import type { MetricsSample } from './metrics.ts';
@@ -13,7 +13,7 @@ type HostFacts = Pick<
   | 'networkPacketsTotal'
 >;
 
-/** To be called on the command thread; the arguments are as in `fragmentationOf`. */
+/** Must be called on the command thread. The arguments are the same as for `fragmentationOf`. */
 export function hostFacts(reservedBytes: number, heldBytes: number): HostFacts {
   const cpu = process.threadCpuUsage();
   const residentBytes = process.memoryUsage.rss();
@@ -30,7 +30,7 @@ export function hostFacts(reservedBytes: number, heldBytes: number): HostFacts {
   };
 }
 
-/** Sums over the interfaces of /proc/net/dev, without the loopback one. */
+/** Sums the counters in /proc/net/dev over all interfaces except loopback. */
 export function trafficOf(text: string) {
   const sums = { inputBytes: 0, inputPackets: 0, outputBytes: 0, outputPackets: 0 };
   for (const [, name, figures] of text.matchAll(/^\s*([^\s:]+):([\s\d]+)$/gm)) {
@@ -44,12 +44,12 @@ export function trafficOf(text: string) {
   return sums;
 }
 
-/** Bytes that /proc/self/status says are swapped out. */
+/** Parses the swapped-out bytes from /proc/self/status. */
 export function swappedOf(text: string): number {
   return 1024 * Number(/^VmSwap:\s+(\d+) kB$/m.exec(text)?.[1] ?? 0);
 }
 
-/** '' where there is no such file: not on Linux. */
+/** Returns '' if the file does not exist, as on systems other than Linux. */
 function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8');

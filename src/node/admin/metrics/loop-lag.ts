@@ -1,11 +1,12 @@
 /**
- * prom-client's metrics of the event loop (`nodejs_eventloop_lag_…`) by how late a timer is that this process has
- * anyway. Its own would wake the process many times a second, and count the time between two looks as lag.
+ * Replaces prom-client's event loop metrics (`nodejs_eventloop_lag_…`) with the delay of a timer that the process
+ * already runs. prom-client's own monitor would wake the process many times a second and count its sampling interval as
+ * lag.
  */
 import type { RecordableHistogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
-/** To be told to prom-client as its precision, in milliseconds: it never looks by itself. */
+/** Passed to prom-client as its monitoring precision in milliseconds, so that it never samples. */
 export const NEVER_MS = 2 ** 31 - 1;
 
 const FIGURES: Readonly<Record<string, (lateNs: RecordableHistogram) => number>> = {
@@ -18,14 +19,14 @@ const FIGURES: Readonly<Record<string, (lateNs: RecordableHistogram) => number>>
   p99: (lateNs) => lateNs.percentile(99),
 };
 
-/** @param lateNs how late the timer was each time since the last scrape, in nanoseconds */
+/** @param lateNs the timer's delays since the last scrape, in nanoseconds. */
 export function tellLoopLag(registry: Registry, lateNs: RecordableHistogram): void {
   for (const [figure, read] of Object.entries(FIGURES)) {
     const name = `nodejs_eventloop_lag_${figure}_seconds`;
     registry.removeSingleMetric(name);
     const gauge = new Gauge({
       name,
-      help: `How late a timer of the event loop was since the last scrape: ${figure}.`,
+      help: `Event loop lag since the last scrape (${figure}), measured as the delay of a timer.`,
       registers: [registry],
       collect: () => {
         gauge.set(lateNs.count === 0 ? 0 : read(lateNs) / 1e9);

@@ -1,9 +1,8 @@
 /**
- * Every metric of a node, declared once. The type {@link MetricsSample}, the Prometheus registry
- * (`registry.ts`) and docs/METRICS.md follow from this table; a new metric is one row here and the
- * figure in whoever provides the sample.
+ * Declares every metric of a node. The type {@link MetricsSample}, the Prometheus registry (`registry.ts`) and
+ * docs/METRICS.md derive from this table. To add a metric, add a row here and its value to the sample.
  *
- * The hot path keeps plain numbers; nothing here runs except at a scrape.
+ * The hot path updates only plain numbers; this code runs only at scrape time.
  */
 import type { HistogramCounts } from '#base/histogram.ts';
 
@@ -11,62 +10,62 @@ export type MetricType = 'counter' | 'gauge' | 'histogram' | 'info';
 
 export interface MetricRow {
   readonly type: MetricType;
-  /** At most one, except for `info`. None that is on every line, or that Prometheus adds. */
+  /** At most one label, except for `info`. It must not collide with a default label or one that Prometheus adds. */
   readonly label?: string;
-  /** The label's name in the release before, given beside it for one more release. */
+  /** The label's name in the previous release. It is exported as well for one more release. */
   readonly formerLabel?: string;
   readonly help: string;
 }
 
-/** Keys are the metric's name in camelCase; on the wire `holdfast_` and snake_case. */
+/** Keys are in camelCase. The exported name is in snake_case with the prefix `holdfast_`. */
 export const METRICS = {
   info: {
     type: 'info',
-    help: 'Version, engine, kind and memberId of this member as labels; always 1.',
+    help: 'Always 1. The labels have the version, engine, kind and memberId of this member.',
   },
   role: {
     type: 'gauge',
     label: 'role',
-    help: '1 for the role that this member has (primary, replica, log, unformed), 0 for the others.',
+    help: '1 for the current role of this member (primary, replica, log or unformed), 0 for the other roles.',
   },
-  commandsTotal: { type: 'counter', label: 'command', help: 'Commands run.' },
+  commandsTotal: { type: 'counter', label: 'command', help: 'Number of commands executed.' },
   commandErrorsTotal: {
     type: 'counter',
     label: 'command',
-    help: 'Commands that were answered with an error.',
+    help: 'Number of commands that returned an error.',
   },
   commandDurationSeconds: {
     type: 'histogram',
     label: 'command',
-    help: 'Time that a command took on the command thread, without the wait for its entry; from every sixteenth run.',
+    help: 'Execution time of a command on the command thread, excluding the commit. Sampled from every 16th call.',
   },
   commandsByGroupTotal: {
     type: 'counter',
     label: 'group',
-    help: 'Commands run, by the group that COMMAND DOCS has them in (string, hash, sorted-set…).',
+    help: 'Number of commands executed, by their group in COMMAND DOCS (string, hash, sorted-set, …).',
   },
   commandsByAccessTotal: {
     type: 'counter',
     label: 'access',
-    help: 'Commands run, by what they do with keys: read, write, or other for neither.',
+    help: 'Number of commands executed, by access type (read, write or other).',
   },
   commandDurationByAccessSeconds: {
     type: 'histogram',
     label: 'access',
-    help: 'command_duration_seconds of all commands that read, that write, and of the others.',
+    help: 'command_duration_seconds aggregated by access type (read, write or other).',
   },
   errorsTotal: {
     type: 'counter',
     label: 'code',
-    help: 'Error replies by their first word, such as OOM, NOREPLICAS or MOVED.',
+    help: 'Number of error replies by prefix, such as OOM, NOREPLICAS or MOVED.',
   },
   deniedTotal: {
     type: 'counter',
     label: 'reason',
-    help: 'Refused for want of rights: auth (wrong name or password), command, key, channel.',
+    help: 'Number of ACL denials by reason: auth (wrong user name or password), command, key or channel.',
   },
-  connections: { type: 'gauge', help: 'Client connections open.' },
-  connectionsTotal: { type: 'counter', help: 'Client connections accepted.' },
+  connections: { type: 'gauge', help: 'Number of open client connections.' },
+  connectionsTotal: { type: 'counter', help: 'Number of accepted client connections.' },
   rejectedConnectionsTotal: {
     type: 'counter',
     help: 'Client connections refused because max-connections or the client memory limit was reached.',
@@ -85,60 +84,66 @@ export const METRICS = {
   },
   forwardedConnections: {
     type: 'gauge',
-    help: 'Client connections that came by this member of a plain cluster and that the primary serves.',
+    help: 'Number of client connections that this member proxies to the primary in standalone mode.',
   },
   netInputBytesTotal: { type: 'counter', help: 'Bytes read from clients.' },
   netOutputBytesTotal: { type: 'counter', help: 'Bytes written to clients.' },
   netStaticRead: {
     type: 'gauge',
-    help: '1 when clients are read into one shared buffer, 0 when by the public path.',
+    help: '1 if client sockets are read into one shared buffer, 0 if they use the standard stream API.',
   },
   throttledSecondsTotal: {
     type: 'counter',
-    help: 'Time in which the primary took no writes from clients, since too many waited for their commit.',
+    help: 'Time in which the primary paused client writes because too many were uncommitted.',
   },
   databaseMemoryUsagePercentage: {
     type: 'gauge',
     help: 'memory_used_bytes as a percentage of maxmemory_bytes; 0 without a limit.',
   },
-  memoryUsedBytes: { type: 'gauge', help: 'Memory of keys, values and their index.' },
-  maxmemoryBytes: { type: 'gauge', help: 'Limit of memory_used_bytes; 0: none.' },
+  memoryUsedBytes: { type: 'gauge', help: 'Memory used by keys, values and their index.' },
+  maxmemoryBytes: { type: 'gauge', help: 'Limit of memory_used_bytes; 0 means no limit.' },
   memoryFragmentationRatio: {
     type: 'gauge',
-    help: 'Memory of the process as a multiple of what it would have without the gaps between keys and values.',
+    help: 'Resident memory of the process divided by the memory that it would use without fragmentation.',
   },
   compactionMovesTotal: {
     type: 'counter',
-    help: 'Keys that were moved to give half-empty memory back.',
+    help: 'Number of keys relocated by compaction to release fragmented memory.',
   },
   memoryLimitBytes: {
     type: 'gauge',
-    help: 'Memory that the process may have: the limit of its container, or what the machine has.',
+    help: 'Memory limit of the container, or the memory of the machine if there is no limit.',
   },
   swapUsedBytes: { type: 'gauge', help: 'Memory of the process that is swapped out.' },
   evictionEnabled: {
     type: 'gauge',
-    help: '1 when the maxmemory-policy deletes keys to make room, 0 when writes are refused instead.',
+    help: '1 if maxmemory-policy evicts keys when the memory is full, 0 if writes are rejected instead.',
   },
   keys: { type: 'gauge', help: 'Keys in the keyspace.' },
   keysWithExpiry: { type: 'gauge', help: 'Keys that have an expiry.' },
   averageTtlSeconds: {
     type: 'gauge',
-    help: 'How long those have left on average, estimated from some.',
+    help: 'Average remaining time to live of the keys that have an expiry, estimated from a sample.',
   },
-  trackedKeys: { type: 'gauge', help: 'Keys that clients have in a cache of their own.' },
-  expiredKeysTotal: { type: 'counter', help: 'Keys deleted because their time was over.' },
+  trackedKeys: { type: 'gauge', help: 'Number of keys tracked for client-side caching.' },
+  expiredKeysTotal: { type: 'counter', help: 'Number of keys deleted because they expired.' },
   evictedKeysTotal: {
     type: 'counter',
-    help: 'Keys deleted by the maxmemory-policy, to make room for others.',
+    help: 'Number of keys evicted by maxmemory-policy.',
   },
-  keyspaceHitsTotal: { type: 'counter', help: 'Lookups of keys by reads that found them.' },
-  keyspaceMissesTotal: { type: 'counter', help: 'Lookups of keys by reads that did not.' },
+  keyspaceHitsTotal: {
+    type: 'counter',
+    help: 'Number of key lookups by read commands that found the key.',
+  },
+  keyspaceMissesTotal: {
+    type: 'counter',
+    help: 'Number of key lookups by read commands that did not find the key.',
+  },
   logAppendBytesTotal: { type: 'counter', help: 'Bytes written to the transaction log.' },
   logAppendEntriesTotal: { type: 'counter', help: 'Entries written to the transaction log.' },
   commandThreadCpuSecondsTotal: {
     type: 'counter',
-    help: 'Processor time of the thread that runs commands; at 1 a second it can do no more.',
+    help: 'CPU time of the command thread. The thread is saturated at a rate of 1.',
   },
   logSyncDurationSeconds: {
     type: 'histogram',
@@ -146,39 +151,39 @@ export const METRICS = {
   },
   logUsualSyncSeconds: {
     type: 'gauge',
-    help: 'What a sync takes at present: the median of the last 15 seconds with writes, those of a disk that stands still too; 0 when unknown.',
+    help: 'Median sync latency over the last 15 seconds that had writes, including stalled syncs; 0 if unknown.',
   },
   commitDurationSeconds: {
     type: 'histogram',
-    help: 'Time until a batch of writes is on disk in a majority, which their replies wait for; from some batches.',
+    help: 'Time until a batch of writes is on disk on a majority of the members, which its replies wait for. Sampled.',
   },
   oldestUncommittedSeconds: {
     type: 'gauge',
-    help: 'Age of the oldest write that is not on disk in a majority yet; 0 when all are.',
+    help: 'Age of the oldest write that is not yet on disk on a majority of the members; 0 if there is none.',
   },
-  logSizeBytes: { type: 'gauge', help: 'Bytes that the transaction log takes on its volume.' },
+  logSizeBytes: { type: 'gauge', help: 'Size of the transaction log on its volume.' },
   logDiskSizeBytes: { type: 'gauge', help: 'Size of the volume of the transaction log.' },
   logDiskFreeBytes: { type: 'gauge', help: 'Bytes free on the volume of the transaction log.' },
   logRoomBytes: {
     type: 'gauge',
-    help: 'Bytes that the transaction log can take before writes are refused.',
+    help: 'Bytes that the transaction log can still use before writes are rejected.',
   },
   logFirstIndex: {
     type: 'gauge',
-    help: 'Index of the oldest entry that the log still has; what came before is in a snapshot.',
+    help: 'Index of the oldest entry in the log. Earlier entries are in a snapshot.',
   },
   snapshotIndex: {
     type: 'gauge',
     help: 'Index of the last entry that the newest snapshot file covers; 0 without one.',
   },
-  snapshotSizeBytes: { type: 'gauge', help: 'Bytes in the newest snapshot file.' },
+  snapshotSizeBytes: { type: 'gauge', help: 'Size of the newest snapshot file.' },
   snapshotTimestampSeconds: {
     type: 'gauge',
-    help: 'When this member last made a snapshot since its start, in seconds since the Unix epoch; 0: never.',
+    help: 'Unix time of the last snapshot that this member created since it started; 0 if there is none.',
   },
   snapshotDurationSeconds: {
     type: 'gauge',
-    help: 'How long that snapshot took, from its checkpoint to the file under its name.',
+    help: 'Duration of the last snapshot, from its checkpoint until the file was published.',
   },
   snapshotMismatchesTotal: {
     type: 'counter',
@@ -192,45 +197,54 @@ export const METRICS = {
     type: 'counter',
     help: 'Times that this member reloaded its keyspace from a snapshot of the primary because the digests differed.',
   },
-  raftTerm: { type: 'gauge', help: 'Term of the shard as this member knows it.' },
+  raftTerm: { type: 'gauge', help: 'Current Raft term of this member.' },
   raftCommitIndex: { type: 'gauge', help: 'Last index known to be committed.' },
   raftAppliedIndex: { type: 'gauge', help: 'Last index applied to the keyspace.' },
   raftLastIndex: { type: 'gauge', help: 'Last index in the log.' },
-  leaseValid: { type: 'gauge', help: '1 while this member may answer as primary.' },
+  leaseValid: { type: 'gauge', help: '1 while this member holds the lease of the primary.' },
   replicationLagEntries: {
     type: 'gauge',
     label: 'peer',
     formerLabel: 'member',
-    help: "Entries that a member's log is behind; on the primary only.",
+    help: "Number of entries that a peer's log is behind. Exported only by the primary.",
   },
   replicationLagSeconds: {
     type: 'gauge',
     label: 'peer',
-    help: "For how long a member's log has lacked something; on the primary only.",
+    help: "How long a peer's log has been behind. Exported only by the primary.",
   },
-  voters: { type: 'gauge', help: 'Members that vote in the shard; 0 on all but its primary.' },
+  voters: {
+    type: 'gauge',
+    help: 'Number of voters in the shard; 0 on members other than the primary.',
+  },
   votersInTouch: {
     type: 'gauge',
-    help: 'Of those, how many answer the primary, itself included; 0 on all others.',
+    help: 'Number of voters that the primary can reach, including itself; 0 on other members.',
   },
   slots: { type: 'gauge', help: "Slots that the member's shard owns." },
   slotsToGo: {
     type: 'gauge',
-    help: 'Slots that the shard has yet to give to others; 0 on all but its primary.',
+    help: 'Number of slots that the shard still has to migrate to other shards; 0 on members other than the primary.',
   },
-  withheldReplies: { type: 'gauge', help: 'Replies that wait for their entry to be committed.' },
-  leaderChangesTotal: { type: 'counter', help: 'Changes of the known leader since start.' },
+  withheldReplies: {
+    type: 'gauge',
+    help: 'Number of pending replies that wait for their writes to be committed.',
+  },
+  leaderChangesTotal: {
+    type: 'counter',
+    help: 'Number of leader changes that this member observed since it started.',
+  },
   peerLinkUp: {
     type: 'gauge',
     label: 'peer',
     formerLabel: 'member',
-    help: '1 while the link to a member is up.',
+    help: '1 while the link to a peer is up.',
   },
   pulseLinkUp: {
     type: 'gauge',
     label: 'peer',
     formerLabel: 'member',
-    help: '1 while the pulse of a member is connected; without it a member that is busy for longer than an election timeout may lose its shard.',
+    help: '1 while the heartbeat link to a peer is up. Without it, a primary that is busy for longer than an election timeout may be replaced.',
   },
   peerDroppedFramesTotal: {
     type: 'counter',
@@ -241,16 +255,20 @@ export const METRICS = {
   networkBytesTotal: {
     type: 'counter',
     label: 'direction',
-    help: "Bytes that came in and went out by the pod's network interfaces: in, out.",
+    help: "Bytes received and sent on the pod's network interfaces, by direction (in or out).",
   },
-  networkPacketsTotal: { type: 'counter', label: 'direction', help: 'The same in packets.' },
+  networkPacketsTotal: {
+    type: 'counter',
+    label: 'direction',
+    help: "Packets received and sent on the pod's network interfaces, by direction (in or out).",
+  },
   cutOffSubscribersTotal: {
     type: 'counter',
-    help: 'Connections closed because too many messages for them were waiting.',
+    help: 'Number of subscriber connections closed because too many messages were queued for them.',
   },
   droppedMessagesTotal: {
     type: 'counter',
-    help: 'Messages for subscribers at other members that were dropped, as there was no room for them.',
+    help: 'Number of messages for subscribers on other members that were dropped because a queue was full.',
   },
   eventLoopLagSeconds: {
     type: 'gauge',
@@ -259,7 +277,7 @@ export const METRICS = {
   tlsNotAfterTimestampSeconds: {
     type: 'gauge',
     label: 'listener',
-    help: 'When the certificate in use ends (Unix time).',
+    help: 'Unix time at which the certificate in use expires.',
   },
 } as const satisfies Record<string, MetricRow>;
 
@@ -275,10 +293,10 @@ type SampleOf<Row extends MetricRow> = Row['type'] extends 'info'
       ? Readonly<Record<string, number>>
       : number;
 
-/** The figures of one scrape: a number, or one for each value of the metric's label. */
+/** The values of one scrape: for each metric, one value, or one for each value of its label. */
 export type MetricsSample = { readonly [Key in MetricKey]: SampleOf<(typeof METRICS)[Key]> };
 
-/** Gives the figures when Prometheus asks; `main.ts` joins those of shard, log and net. */
+/** Provides the values at scrape time. `sampleOf` collects them from the shard, the log and the network. */
 export interface MetricsSource {
   sample(): MetricsSample;
 }

@@ -1,6 +1,6 @@
 /**
- * The metrics table as Prometheus text, by prom-client: names, types and help from the table, figures
- * from one sample a scrape, and prom-client's own metrics of the process (CPU, memory, garbage
+ * Renders a node's metrics in the Prometheus text format, using prom-client. Names, types and help come from the
+ * metrics table, and values from one sample per scrape. It adds prom-client's process metrics (CPU, memory, garbage
  * collection).
  */
 import { createHistogram } from 'node:perf_hooks';
@@ -13,9 +13,9 @@ import type { HistogramCounts } from '#base/histogram.ts';
 import { renderCloudWatch } from './cloudwatch.ts';
 
 export interface MetricsOptions {
-  /** Labels of every line: memorycluster, namespace, shard, member. */
+  /** The labels of every series: memorycluster, namespace, shard and member. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Also prom-client's metrics of the process. Default true. */
+  /** Whether to include prom-client's process metrics. Defaults to true. */
   readonly processMetrics?: boolean;
 }
 
@@ -23,7 +23,7 @@ const KEYS = Object.keys(METRICS) as MetricKey[];
 
 export class Metrics {
   readonly contentType: string;
-  /** For who has a timer on the thread that is to be judged: how late it came each time. */
+  /** The owner of a timer on the measured thread records each delay of that timer here. */
   readonly loopLateNs = createHistogram();
   readonly #registry = new Registry();
   readonly #source: MetricsSource;
@@ -52,7 +52,7 @@ export class Metrics {
     const row: MetricRow = METRICS[key];
     const name = metricName(key);
     const type = row.type === 'info' ? 'gauge' : row.type;
-    // prom-client only asks a metric for its name and, at a scrape, for its values
+    // prom-client needs only the name of a metric and, at scrape time, its values.
     const metric = {
       name,
       help: row.help,
@@ -69,7 +69,7 @@ export class Metrics {
   }
 }
 
-/** `connectionsTotal` as `holdfast_connections_total`. */
+/** Converts a key to its exported name: `connectionsTotal` → `holdfast_connections_total`. */
 export function metricName(key: MetricKey): string {
   return `holdfast_${key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`;
 }
@@ -77,16 +77,16 @@ export function metricName(key: MetricKey): string {
 /** The text of docs/METRICS.md. */
 export function renderMetrics(): string {
   const lines = [
-    '# Metrics of a node',
+    '# Member metrics',
     '',
     '<!-- Written by `node src/node/admin/metrics/generate.ts` from src/node/admin/metrics/metrics.ts. -->',
     '',
-    'Served as Prometheus text on the plain port (9121) under `/metrics`, with the labels `memorycluster`, `namespace`,',
-    "`shard` and `member`, besides prom-client's metrics of the process (`process_…`, `nodejs_…`). A scraper of your own",
-    'has to honor these labels, as the PodMonitor of the chart does (`honorLabels`).',
+    'Each member serves Prometheus metrics over plain HTTP at `/metrics` on port 9121, with the labels `memorycluster`, `namespace`,',
+    "`shard` and `member`. It also serves prom-client's process metrics (`process_…`, `nodejs_…`). If you configure scraping yourself,",
+    'set `honorLabels` to keep these labels, as the PodMonitor of the chart does.',
     '',
-    'The label `peer` names the other member. Select by it: metrics that have it repeat that name as `member`, which will',
-    'name the member that was asked, as it does everywhere else and in `holdfast_replication_lag_seconds`.',
+    'The label `peer` names the other member; select by that label. For compatibility, metrics with `peer` still repeat its value in `member`. In a later release, `member` will',
+    'name the scraped member, as it already does in all other metrics and in `holdfast_replication_lag_seconds`.',
     '',
     '| metric | type | label | meaning |',
     '|---|---|---|---|',

@@ -1,4 +1,4 @@
-/** Figures of the parts of a node, joined into one scrape. */
+/** Collects the metric values from all parts of a node into one sample for a scrape. */
 import { Histogram } from '#base/histogram.ts';
 import type { Member } from '#node/shard/member.ts';
 import { commandFigures, type CommandGroups } from './commands.ts';
@@ -28,7 +28,7 @@ export interface SampleSources {
     readonly diskFreeBytes: number;
     readonly freeBytes: number;
   } | null;
-  /** With less room in the log writes are refused. */
+  /** Writes are rejected if the log has less free space than this. */
   readonly diskReserveBytes: number;
   readonly syncDurations: Histogram;
   readonly usualSyncSeconds: number;
@@ -39,14 +39,14 @@ export interface SampleSources {
   readonly droppedFrames: number;
   readonly droppedMessages: number;
   readonly loopLagSeconds: number;
-  /** Listener to the end of its certificate in seconds since the Unix epoch. */
+  /** The expiry time of each listener's certificate, in seconds since the Unix epoch. */
   readonly notAfterSeconds: Readonly<Record<string, number>>;
   readonly nowMs: number;
   /** Name of a member by its memberId. */
   nameOf(memberId: string): string;
 }
 
-/** A follower that has not answered for so long is not in touch; it is asked several times a second. */
+/** A follower that has not responded for this long is unreachable. The leader contacts it several times a second. */
 const IN_TOUCH_MS = 3000;
 const NO_DURATIONS = new Histogram();
 const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
@@ -137,7 +137,7 @@ function logFigures({ member, log, diskReserveBytes, syncDurations }: SampleSour
   };
 }
 
-/** What only who leads knows of the others, and how long writes wait for them. */
+/** Returns the leader's view of its followers, and the commit latency. */
 function replicationFigures(member: Member | null, sources: SampleSources) {
   const replicationLagEntries: Record<string, number> = {};
   const replicationLagSeconds: Record<string, number> = {};
@@ -152,7 +152,7 @@ function replicationFigures(member: Member | null, sources: SampleSources) {
       replicationLagEntries[name] = raft.lastIndex - follower.match;
       replicationLagSeconds[name] = member.lags.secondsBehind(follower.match);
       const { learner, lastContactMs, lostLog, offeredIndex } = follower;
-      // who waits for a snapshot, or lost his log, is no help to a majority yet
+      // A follower that is waiting for a snapshot or has lost its log cannot contribute to a majority yet.
       const helps = !learner && !lostLog && offeredIndex === 0;
       if (helps && sources.nowMs - lastContactMs < IN_TOUCH_MS) votersInTouch++;
     }

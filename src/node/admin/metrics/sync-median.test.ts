@@ -8,7 +8,7 @@ interface Second {
   readonly lateMs?: number;
 }
 
-/** In milliseconds, after so many seconds of each kind. */
+/** Returns the median in milliseconds after `count` seconds of each kind of behavior. */
 function usualAfter(...spells: (readonly [count: number, second: Second])[]): number {
   const durations = new Histogram();
   const usual = new UsualSync(durations);
@@ -25,23 +25,23 @@ function usualAfter(...spells: (readonly [count: number, second: Second])[]): nu
 
 const [FAST, SLOW, IDLE] = [{ syncMs: 2 }, { syncMs: 200 }, {}];
 
-test('a disk is slow, and fast again, after eight seconds of it', () => {
+test('the median follows a change in disk latency after eight seconds', () => {
   expect(usualAfter([60, FAST], [7, SLOW])).toBe(2);
   expect(usualAfter([60, FAST], [8, SLOW])).toBe(200);
   expect(usualAfter([60, SLOW], [8, FAST])).toBe(2);
 });
 
-test('a disk that stands still is slow, though it ends no sync', () => {
+test('a stalled disk counts as slow although it completes no sync', () => {
   expect(usualAfter([60, FAST], [8, { waitingMs: 3000 }])).toBe(3000);
 });
 
-test('a few syncs say nothing, nor do old ones', () => {
+test('the median is 0 if there are too few samples or only old ones', () => {
   expect(usualAfter([4, SLOW])).toBe(0);
   expect(usualAfter([20, SLOW], [200, IDLE])).toBe(200);
   expect(usualAfter([20, SLOW], [300, IDLE])).toBe(0);
 });
 
-test('the disk is not blamed for a busy thread', () => {
+test('delays caused by a busy thread do not count as disk latency', () => {
   expect(usualAfter([60, FAST], [60, { syncMs: 200, lateMs: 100 }])).toBe(0);
   expect(usualAfter([60, { syncMs: 900, lateMs: 100 }])).toBe(900);
 });

@@ -1,15 +1,15 @@
 /**
- * How long a sync of the log usually takes at present, so that one scrape can tell a slow disk: the median over the
- * last seconds in which the disk had work. A hiccup does not move it; a disk that stands still does, though it ends no
- * sync. It is fed by a timer, and costs the write path nothing.
+ * Tracks the median sync latency of the log over the last seconds in which the disk had work, so that a single scrape
+ * can identify a slow disk. A brief spike does not change the median. A stalled disk does, although it completes no
+ * sync. A timer takes the samples, so the write path pays nothing.
  */
 import type { HistogramCounts } from '#base/histogram.ts';
 
 const PUNCTUAL_MS = 10;
 const KEPT_LOOKS = 15;
-/** Fewer say nothing of what is usual. */
+/** The minimum number of samples for a meaningful median. */
 const LEAST_LOOKS = 5;
-/** A disk that was mended while nobody writes is not called slow for ever. */
+/** Samples expire, so that a disk that recovered while idle is not reported as slow indefinitely. */
 const FORGOTTEN_AFTER_MS = 300_000;
 
 export class UsualSync {
@@ -23,9 +23,9 @@ export class UsualSync {
   }
 
   /**
-   * About once a second.
-   * @param waitingMs for how long the disk has had work and finished none
-   * @param lateMs how late this look comes: a thread that is busy hears as late of its disk, which is not to blame
+   * Takes one sample. Call it about once a second.
+   * @param waitingMs how long the disk has had pending work without completing any.
+   * @param lateMs how late this call is. A busy thread also sees sync completions late, which is not the disk's fault.
    */
   look(nowMs: number, waitingMs: number, lateMs: number): void {
     const { counts, sumSeconds } = this.#durations;
@@ -36,13 +36,13 @@ export class UsualSync {
     const seconds = ended === 0 ? waitingMs / 1000 : (sumSeconds - this.#sumSeconds) / ended;
     this.#syncs = syncs;
     this.#sumSeconds = sumSeconds;
-    // It counts as fast: were it left out, the few looks that a busy thread makes in time would decide.
+    // A sample from a busy thread counts as fast. If it were skipped, the few punctual samples would decide the median.
     const wasBusy = lateMs > PUNCTUAL_MS && lateMs / 1000 > seconds / 4;
     this.#looks.push({ atMs: nowMs, seconds: wasBusy ? 0 : seconds });
     if (this.#looks.length > KEPT_LOOKS) this.#looks.shift();
   }
 
-  /** 0: too little was written of late, or the thread was too busy to tell. */
+  /** Returns the median, or 0 if there were too few recent writes or the thread was too busy to measure. */
   seconds(nowMs: number): number {
     const recent = this.#looks
       .filter(({ atMs }) => nowMs - atMs < FORGOTTEN_AFTER_MS)
