@@ -1,5 +1,5 @@
-# Replicas that follow the load of reads: a HorizontalPodAutoscaler changes numReplicasPerShard of three-shards.yaml.
-# It needs metrics-server. What each number means: docs/OPERATING.md, "Replicas that follow the load".
+# Scales replicas with the read load: a HorizontalPodAutoscaler changes numReplicasPerShard of three-shards.yaml.
+# It requires metrics-server. For the settings, see docs/OPERATING.md, "Replicas that follow the load".
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -16,11 +16,11 @@ spec:
     resource:
       name: cpu
       target:
-        # Of spec.resources.requests.cpu, which is 100m unless the cluster says otherwise.
+        # A percentage of spec.resources.requests.cpu, which defaults to 100m.
         type: Utilization
         averageUtilization: 70
   behavior:
-    # A new replica copies all data of its shard first: one at a time, and none is given up for a quiet hour.
+    # A new replica must copy all data of its shard, so add one at a time and remove one only after an hour of low load.
     scaleUp:
       stabilizationWindowSeconds: 300
       policies:

@@ -1,4 +1,4 @@
-# A cluster whose backups lie in a volume, and a first backup. Other places, and how to restore: docs/BACKUP.md.
+# A cluster that stores its backups on a volume, and a first backup. For other locations and restores, see docs/BACKUP.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -1,6 +1,6 @@
-# One plain Redis for programs that know no clusters: any keys in one command, whichever member they reach. One shard: a
-# primary, a replica, a log member. Clients connect with TLS.
-# Here on one machine:   npm run quickstart -- --plain
+# Standalone mode, for clients without cluster support: a command can use any keys, on any member. One shard with a
+# primary, a replica and a log member. Clients connect with TLS.
+# On this machine:       npm run quickstart -- --plain
 # On Kubernetes:         kubectl apply -f examples/plain.yaml
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster

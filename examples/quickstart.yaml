@@ -1,5 +1,5 @@
-# One shard: a primary, a replica, a log member. Clients connect with TLS.
-# Here on one machine:   npm run quickstart
+# One shard with a primary, a replica and a log member. Clients connect with TLS.
+# On this machine:       npm run quickstart
 # On Kubernetes:         kubectl apply -f examples/quickstart.yaml
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster

@@ -1,5 +1,5 @@
-# Three shards without replicas: each primary has two log members in other zones. A reply to a write still
-# means that it is on disk in two zones; but when a primary is lost, its shard waits until it is back.
+# Three shards without replicas: each primary has two log members in other zones. An acknowledged write is still
+# on disk in two zones, but a shard is unavailable while its primary is down.
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: holdfast
-description: The operator of Holdfast, a Redis-compatible durable in-memory database
+description: The Kubernetes operator for Holdfast, a durable, Redis-compatible in-memory database
 type: application
 version: 0.1.0
 appVersion: 0.1.0

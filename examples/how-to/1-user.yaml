@@ -1,4 +1,4 @@
-# A user who may do everything with every key. The password is a Secret; for a real one:
+# A user that can run every command on every key. Its password (16 to 128 bytes) is in a Secret. To generate one:
 #   kubectl create secret generic app-user-password --from-literal=password="$(openssl rand -hex 24)"
 apiVersion: v1
 kind: Secret

@@ -1,5 +1,5 @@
-# Who is admitted. `default` is off here, because there is no User of that name: clients have to say who
-# they are. (An open `default` beside it would make the password of app-user a decoration.)
+# The users that can connect. `default` is disabled because no User has that name, so clients must authenticate.
+# (A `default` user without a password would let clients bypass the password of app-user.)
 apiVersion: holdfast.dev/v1alpha1
 kind: ACL
 metadata:

@@ -1,4 +1,4 @@
-# The cluster as one would ask MemoryDB for it. What does nothing yet is listed in status.inactiveFields.
+# A cluster with the same settings as a MemoryDB cluster. status.inactiveFields lists the fields that have no effect.
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata:

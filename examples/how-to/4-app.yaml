@@ -1,6 +1,6 @@
-# A program beside the cluster, with all that it needs to connect: the endpoint, the CA that it checks the cluster by, and
-# the password of its user. Put your own image and command here; client.py and client.mjs show the program. This image has
-# redis-cli, to try it with:
+# An application with everything that it needs to connect: the endpoint, the CA that verifies the cluster, and the
+# password of its user. Use your own image and command; client.py and client.mjs are sample clients. This image includes
+# redis-cli, so you can test the connection:
 #   kubectl exec deploy/my-app -- sh -c 'REDISCLI_AUTH=$PASSWORD redis-cli -c -h $HOST --tls --cacert /ca/ca.crt --user app-user ping'
 apiVersion: apps/v1
 kind: Deployment
@@ -18,7 +18,7 @@ spec:
         image: holdfast:dev
         command: [sleep, infinity]
         resources:
-          requests: {cpu: 250m} # without it a program waits longest when members start beside it
+          requests: {cpu: 250m} # keeps starting members on the same node from starving the application
         env:
         - name: HOST
           valueFrom:

@@ -1,13 +1,13 @@
-// ioredis against the cluster of this folder, from a pod like that of 4-app.yaml.
+// Connects to the cluster in this folder with ioredis. Run it in a pod like the one in 4-app.yaml.
 import { readFileSync } from 'node:fs';
 import { Cluster } from 'ioredis';
 
 const host = process.env.HOST ?? 'my-memorydb-cluster';
 const client = new Cluster([{ host, port: 6379 }], {
-  // Names of members are kept as they are, because the certificate is checked by name.
+  // Do not resolve member names to IP addresses, because the certificate is verified by name.
   dnsLookup: (address, callback) => callback(null, address),
   scaleReads: 'slave',
-  // A node that freezes closes no connection: without time-outs its clients wait for as long as TCP does.
+  // A frozen node does not close its connections. Without timeouts, clients wait for the TCP timeout.
   slotsRefreshInterval: 2000,
   slotsRefreshTimeout: 2000,
   redisOptions: {

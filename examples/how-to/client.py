@@ -1,4 +1,4 @@
-"""redis-py against the cluster of this folder, from a pod like that of 4-app.yaml."""
+"""Connects to the cluster in this folder with redis-py. Run it in a pod like the one in 4-app.yaml."""
 
 import os
 
@@ -13,7 +13,7 @@ client = RedisCluster(
     ssl_cert_reqs="required",
     ssl_ca_certs="/ca/ca.crt",
     decode_responses=True,
-    # A node that freezes closes no connection: without time-outs its clients wait for as long as TCP does.
+    # A frozen node does not close its connections. Without timeouts, clients wait for the TCP timeout.
     socket_connect_timeout=2,
     socket_timeout=2,
 )

@@ -9,7 +9,7 @@ const FOR_ALL = { s3: { bucket: 'all' }, encryption: { secretName: 'common-key' 
 test.for([
   ['nothing', {}, 's3://all', 'common-key'],
   ['a key alone', { encryption: { secretName: 'own-key' } }, 's3://all', 'own-key'],
-  ['a place', { volumeClaim: { name: 'own' } }, 'volume claim own', ''],
+  ['a location', { volumeClaim: { name: 'own' } }, 'volume claim own', ''],
 ] as const)(
   'the backup settings of a cluster override the default: %s',
   ([, backups, where, key]) => {

@@ -66,7 +66,7 @@ const shard = object('A shard.', {
 const effective = object(
   'The last accepted spec values, and the defaults that the operator chose once.',
   {
-    numShards: integer('Shards.', { minimum: 0 }),
+    numShards: integer('The number of shards.', { minimum: 0 }),
     numReplicasPerShard: integer('The number of replicas in each shard.', { minimum: 0 }),
     image: text('The image of the members.', { maxLength: 1024 }),
     maintenanceWindow: text('The weekly window (UTC) for deferred changes.', word),
@@ -187,7 +187,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     }),
     leftOut: list(
       'Unsupported data that the restore skipped, such as the data of Redis modules.',
-      text('What.', reference),
+      text('A kind of skipped data.', reference),
       20,
     ),
   }),
@@ -200,8 +200,8 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   runningCommands: list('The requested operations that are in progress.', runningCommand, 2),
   lastFailover: object('The most recent change of a primary.', {
     shard: required(text('The name of the shard.', word)),
-    cause: required(text('Why.', word)),
-    time: required(moment('When.')),
+    cause: required(text('The cause of the change.', word)),
+    time: required(moment('The time of the change.')),
   }),
   conditions,
 });

@@ -138,13 +138,13 @@ const TOO_OLD = `HoldfastSnapshotTooOld ${SHARD} member=shop-0001-l01`;
 
 const SCENARIOS: readonly Scenario[] = [
   {
-    what: 'nothing fires in a cluster that is idle and well',
+    what: 'nothing fires in an idle, healthy cluster',
     stepMinutes: 15,
     series: {},
     fires: { '0m': [], '15m': [], '1h': [], '1d': [], '2d': [] },
   },
   {
-    what: 'NoPrimary: none of those that are left follows the one that was lost, until one does',
+    what: 'NoPrimary: fires after the primary is lost, and resolves when another is elected',
     series: {
       'role 001': GONE,
       'lease_valid 001': GONE,
@@ -156,7 +156,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '12m': [], '14m': [`HoldfastNoPrimary ${SHARD}`], '23m': [] },
   },
   {
-    what: 'NoPrimary: a failover is none, nor is a lease that is missed for a moment',
+    what: 'NoPrimary: does not fire for a failover or a briefly lost lease',
     series: {
       'role 001': GONE,
       'lease_valid 001': '1x5 0 1x4 stale',
@@ -166,17 +166,17 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '6m': [], '7m': [], '12m': [], '13m': [], '14m': [], '20m': [] },
   },
   {
-    what: 'NoPrimary: who leads and still reads his data serves nobody',
+    what: 'NoPrimary: fires while the leader is still loading its data',
     series: { 'role 001': '1x10 0x10 1x10' },
     fires: { '14m': [`HoldfastNoPrimary ${SHARD}`], '24m': [] },
   },
   {
-    what: 'NoPrimary: with all nodes gone the operator says it',
+    what: 'NoPrimary: fires from the operator metric if all members are down',
     series: { ...NO_MEMBERS, operator_memorycluster_shard_serving: '1x10 0x10 1x10' },
     fires: { '14m': [`HoldfastNoPrimary ${SHARD}`], '24m': [] },
   },
   {
-    what: 'a cluster that is suspended or deleted raises nothing',
+    what: 'nothing fires for a suspended or deleted cluster',
     stepMinutes: 15,
     series: {
       ...NO_MEMBERS,
@@ -186,7 +186,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h30m': [], '2h45m': [], '3h': [], '4h': [], '1d12h': [] },
   },
   {
-    what: 'a shard that is added or taken away raises nothing, formed or not',
+    what: 'nothing fires for a shard that is added or removed, formed or not',
     series: Object.fromEntries(
       ['001', '002', 'l01'].flatMap((member) => {
         const labels = { shard: '0002', member: `shop-0002-${member}` };
@@ -203,43 +203,43 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '10m': [], '21m': [], '30m': [], '45m': [], '1h': [] },
   },
   {
-    what: 'MajorityAtRisk: one of three is missing, until it is back',
+    what: 'MajorityAtRisk: fires while one of three voters is missing',
     series: { 'voters_in_touch 001': '3x5 2x30 3x20' },
     fires: { '15m': [], '22m': [`HoldfastMajorityAtRisk ${SHARD}`], '37m': [] },
   },
   {
-    what: 'MajorityAtRisk: members that are restarted one after the other are none, nor is one of five',
+    what: 'MajorityAtRisk: does not fire for a rolling restart',
     series: { 'voters_in_touch 001': '3x5 2x8 3x2 2x8 3x2 2x8 3x10' },
     fires: { '14m': [], '22m': [], '30m': [], '35m': [] },
   },
   {
-    what: 'MajorityAtRisk: one of five may be missing for long, two may not',
+    what: 'MajorityAtRisk: fires if two of five voters are missing, but not for one',
     series: { 'voters 001': '5x80', 'voters_in_touch 001': '4x40 3x40' },
     fires: { '30m': [], '1h': [`HoldfastMajorityAtRisk ${SHARD}`] },
   },
   {
-    what: 'WritesRefused: again and again, until there is room',
+    what: 'WritesRefused: fires for persistent errors, and resolves when they stop',
     series: { 'errors_total 001': '0x5 0+10x15 150x20' },
     fires: { '9m': [], '15m': [`HoldfastWritesRefused ${SHARD} code=OOM`], '23m': [] },
   },
   {
-    what: 'WritesRefused: one program that tried once is none',
+    what: 'WritesRefused: does not fire for a single burst of errors',
     series: { 'errors_total 001': '0x5 20x30' },
     fires: { '8m': [], '11m': [], '15m': [] },
   },
   {
-    what: 'WritesRefused: three minutes of it are none, neither then nor later',
+    what: 'WritesRefused: never fires for three minutes of errors',
     series: { 'errors_total 001': '0x5 10+10x2 30x30' },
     fires: throughout(5, 25),
   },
   {
-    what: 'DiskFullSoon: there is less room than ever and it goes on, until the disk is larger',
+    what: 'DiskFullSoon: fires while free space keeps falling, and resolves when the disk grows',
     stepMinutes: 15,
     series: { 'log_room_bytes 001': '10e9x99 9.7e9-0.3e9x23 30e9x40' },
     fires: { '1d4h': [], '1d6h15m': [`HoldfastDiskFullSoon ${SHARD} ${PRIMARY}`], '1d8h': [] },
   },
   {
-    what: 'DiskFullSoon: it is full',
+    what: 'DiskFullSoon: fires for a full disk',
     stepMinutes: 15,
     series: { 'log_room_bytes 001': '10e9x10 0x150' },
     fires: {
@@ -249,25 +249,25 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    what: 'DiskFullSoon: a log that grows until the next snapshot is none',
+    what: 'DiskFullSoon: does not fire for log growth between snapshots',
     stepMinutes: 15,
     series: { 'log_room_bytes 001': SAWTOOTH },
     fires: { '1h45m': [], '10h45m': [], '1d45m': [], '1d1h30m': [], '2d45m': [] },
   },
   {
-    what: 'DiskFullSoon: an import of ten minutes is none, neither then nor later',
+    what: 'DiskFullSoon: never fires for a ten-minute import',
     series: { 'log_room_bytes 001': '10e9x90 10e9-0.5e9x10 5e9-1e6x90' },
     fires: throughout(90, 180),
   },
   {
-    what: 'DiskFullSoon: snapshots that give some room back do not hide that it fills',
+    what: 'DiskFullSoon: fires although snapshots free some space',
     series: {
       'log_room_bytes 001': `10e9x90 ${byMinute(120, (at) => 10e9 - at * 5e7 - (at % 10) * 1e8)}`,
     },
     fires: throughout(170, 210, `HoldfastDiskFullSoon ${SHARD} ${PRIMARY}`),
   },
   {
-    what: 'MemoryFullSoon: it grows as never before, until there is more',
+    what: 'MemoryFullSoon: fires while usage keeps growing, and resolves when the limit is raised',
     stepMinutes: 15,
     series: {
       'memory_used_bytes 001': '1e9x99 1.1e9+0.1e9x23 3.4e9x40',
@@ -276,7 +276,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '1d4h': [], '1d6h': [`HoldfastMemoryFullSoon ${SHARD}`], '1d8h': [] },
   },
   {
-    what: 'MemoryFullSoon: a cache makes room itself, and fills on purpose',
+    what: 'MemoryFullSoon: does not fire if eviction is enabled',
     stepMinutes: 15,
     series: {
       'memory_used_bytes 001': '1e9x99 1.1e9+0.1e9x29 4e9x40',
@@ -286,26 +286,26 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '1d6h': [], '1d8h': [], '1d12h': [] },
   },
   {
-    what: 'MemoryFullSoon: what grows by day and goes by night is none',
+    what: 'MemoryFullSoon: does not fire for a daily cycle',
     stepMinutes: 15,
     // Flat for fourteen hours, then up by 2.3 GB in ten hours.
     series: { 'memory_used_bytes 001': '1e9x55 1e9+0.06e9x39 '.repeat(3).trim() },
     fires: { '1d20h': [], '1d23h45m': [], '2d23h': [] },
   },
   {
-    what: 'MemoryFullSoon: an import of ten minutes is none, neither then nor later',
+    what: 'MemoryFullSoon: never fires for a ten-minute import',
     series: { 'memory_used_bytes 001': '1e9x90 1e9+0.15e9x10 2.5e9+1e5x90' },
     fires: throughout(90, 180),
   },
   {
-    what: 'MemoryFullSoon: a batch every quarter of an hour, until one stays away',
+    what: 'MemoryFullSoon: fires for growth every 15 minutes, and resolves when it stops',
     series: {
       'memory_used_bytes 001': `1e9x89 ${byMinute(120, (at) => 1.25e9 + Math.floor(at / 15) * 0.25e9)} 3e9x30`,
     },
     fires: { ...throughout(170, 209, `HoldfastMemoryFullSoon ${SHARD}`), '211m': [] },
   },
   {
-    what: 'MemberUnstable: it is told when it happens, and not for long after',
+    what: 'MemberUnstable: fires promptly, and resolves soon after the restarts stop',
     series: { 'process_start_time_seconds 002': '100x5 400+60x4 640x70' },
     fires: {
       '9m': [],
@@ -314,7 +314,7 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    what: 'MemberUnstable: it goes on while the kubelet waits with the next start',
+    what: 'MemberUnstable: keeps firing during the restart backoff of the kubelet',
     series: {
       'process_start_time_seconds 002': [...Array(12).keys()].join(' stale _x3 '),
       'info 002': '1 stale _x3 '.repeat(12).trim(),
@@ -322,7 +322,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: throughout(27, 55, `HoldfastMemberUnstable ${SHARD} member=shop-0001-002`),
   },
   {
-    what: 'MemberUnstable: a process that ends soon after each start, until it stays',
+    what: 'MemberUnstable: fires for a crash loop, and resolves when the process stays up',
     series: { 'process_start_time_seconds 002': `100x5 ${'0+300x1 '.repeat(10)}9000x100` },
     fires: {
       '5m': [],
@@ -331,7 +331,7 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    what: 'MemberUnstable: a member that loses its disk again',
+    what: 'MemberUnstable: fires for a member that loses its disk twice',
     stepMinutes: 15,
     series: {
       'info 002': '1x3 stale',
@@ -349,24 +349,24 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    what: 'MemberUnstable: a new version, and a restart by hand, are none',
+    what: 'MemberUnstable: does not fire for an upgrade and a manual restart',
     series: { 'process_start_time_seconds 002': '100x5 400x5 700x60' },
     fires: { '12m': [], '25m': [], '1h': [] },
   },
   {
-    what: 'SnapshotTooOld: much is logged and no snapshot comes, until one does',
+    what: 'SnapshotTooOld: fires for fast log growth, and resolves with the next snapshot',
     stepMinutes: 15,
     series: { ...logging('l01', GB, 1000), 'snapshot_index l01': '7x12 9x12' },
     fires: { '1h45m': [], '2h15m': [TOO_OLD], '3h15m': [] },
   },
   {
-    what: 'SnapshotTooOld: a log that grows slowly, or by very many small writes, is told after a day',
+    what: 'SnapshotTooOld: fires after a day of slow growth or of many small writes',
     stepMinutes: 15,
     series: { ...logging('l01', GB / 50, 1000), ...logging('001', 512 * 500_000, 500_000) },
     fires: { '23h': [], '1d2h': [TOO_OLD, `HoldfastSnapshotTooOld ${SHARD} ${PRIMARY}`] },
   },
   {
-    what: 'SnapshotTooOld: not while snapshots come, not for padding, and not when nobody writes any more',
+    what: 'SnapshotTooOld: does not fire with regular snapshots, for padding, or after writes stop',
     stepMinutes: 15,
     series: {
       ...logging('001', GB, 1000),
@@ -377,7 +377,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h': [], '3h': [], '1d1h': [], '1d2h': [] },
   },
   {
-    what: 'MemberDiffers: one snapshot is enough, until it is made anew',
+    what: 'MemberDiffers: fires after one mismatch, and resolves when the member restarts',
     series: { 'snapshot_mismatches_total 002': '0x5 1x10 0x20' },
     fires: { '5m': [], '8m': [`HoldfastMemberDiffers ${SHARD} member=shop-0001-002`], '17m': [] },
   },
@@ -392,7 +392,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '3m': [`HoldfastApplyConflict ${SHARD} member=shop-0001-002`] },
   },
   {
-    what: 'CertificateEnds: nobody renews it, until somebody does',
+    what: 'CertificateEnds: fires until the certificate is renewed',
     stepMinutes: 15,
     series: {
       'tls_not_after_timestamp_seconds 001': `${8 * DAY_SECONDS}x110 ${90 * DAY_SECONDS}x40`,
@@ -400,7 +400,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '1d': [], '1d2h': ['HoldfastCertificateEnds listener=client'], '1d6h': [] },
   },
   {
-    what: 'CertificateEnds: without TLS there is none',
+    what: 'CertificateEnds: does not fire without TLS',
     stepMinutes: 15,
     series: Object.fromEntries(
       ['001', '002', 'l01'].map((member) => [`tls_not_after_timestamp_seconds ${member}`, '0x120']),
@@ -408,17 +408,17 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h': [], '1d': [] },
   },
   {
-    what: 'BackupsFail: until one succeeds',
+    what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },
     fires: { '1h': [], '1h10m': ['HoldfastBackupsFail'], '1h40m': [] },
   },
   {
-    what: 'BackupsFail: one that succeeds at its next try is none',
+    what: 'BackupsFail: does not fire if a retry succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x30 1x60' },
     fires: { '34m': [], '1h10m': [] },
   },
   {
-    what: 'OperatorDown: gone, or nobody leads',
+    what: 'OperatorDown: fires if the operator is absent or has no leader',
     series: { operator_is_leader: '1x5 stale _x30 0x30 1x10' },
     fires: {
       '15m': [],
@@ -428,7 +428,7 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    what: 'OperatorDown: another replica that takes over is none',
+    what: 'OperatorDown: does not fire if another replica takes over',
     series: { operator_is_leader: '1x5 0x5 1x40' },
     fires: { '9m': [], '22m': [], '30m': [] },
   },

@@ -131,16 +131,16 @@ test('the shard state shows the risk after one failure and the outage after two'
     const code = Object.keys(SHARD_STATES).find((key) => SHARD_STATES[Number(key)][0] === word);
     await prometheus.eventually(`${states} == ${code}`, 1);
   };
-  await becomes('serves');
+  await becomes('serving');
   try {
     cluster.kill(others[0], 'SIGSTOP');
-    await becomes('one more failure and writes stop');
+    await becomes('at risk: no spare voter');
     cluster.kill(others[1], 'SIGSTOP');
     await becomes('no primary');
   } finally {
     for (const name of others) cluster.kill(name, 'SIGCONT');
   }
-  await becomes('serves');
+  await becomes('serving');
 });
 
 /** Substitutes the variables as Grafana does. */

@@ -1,6 +1,5 @@
-// What `helm test` runs inside the Kubernetes cluster: a MemoryCluster (made and removed again, unless an
-// existing one is named), a SET and a GET over TLS, following redirects, tried until they succeed or time
-// is up. Needs nothing but Node.
+// The script that `helm test` runs inside Kubernetes. It creates a temporary MemoryCluster, unless an existing one is
+// named, and runs SET and GET over TLS. It follows redirects and retries until the timeout. It needs only Node.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
@@ -12,7 +11,7 @@ const port = 6379;
 const clustersPath = `/apis/holdfast.dev/v1alpha1/namespaces/${NAMESPACE}/memoryclusters`;
 const token = readFileSync('/var/run/secrets/kubernetes.io/serviceaccount/token', 'utf8');
 
-/** One request to the API server. Throws unless it succeeds or answers `also`. */
+/** Sends one request to the API server. Throws unless it succeeds or returns the status `also`. */
 async function kubernetes(method, path, { body, also } = {}) {
   const response = await fetch(`https://kubernetes.default.svc.${CLUSTER_DOMAIN}${path}`, {
     method,
@@ -24,7 +23,7 @@ async function kubernetes(method, path, { body, also } = {}) {
   throw new Error(`${method} ${path}: ${answer.message}`);
 }
 
-/** Sends one command over a connection of its own; resolves to the first reply as text. */
+/** Sends one command over a new connection, and resolves to the first reply as text. */
 function ask(ca, host, port, words) {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, ca, servername: host });
@@ -49,7 +48,7 @@ function ask(ca, host, port, words) {
   });
 }
 
-/** As {@link ask}, at whichever member serves the key. */
+/** Like {@link ask}, but follows redirects to the member that serves the key. */
 async function askOwner(ca, words) {
   let at = { host, port };
   for (let hop = 0; hop < 5; hop++) {
@@ -76,7 +75,7 @@ async function setAndGet() {
   return `SET and GET of ${key} at ${host}:${port}: ${got}`;
 }
 
-/** `attempt`, again and again until it succeeds or time is up. */
+/** Retries `attempt` until it succeeds or the deadline passes. */
 async function eventually(attempt) {
   for (;;) {
     try {
@@ -95,7 +94,7 @@ if (MAKE_CLUSTER === 'true') {
     kind: 'MemoryCluster',
     metadata: { name: CLUSTER },
     spec: {
-      description: 'Made by helm test.',
+      description: 'Created by helm test.',
       numShards: 1,
       numReplicasPerShard: 0,
       storage: { reclaimPolicy: 'Delete' },

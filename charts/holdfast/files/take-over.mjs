@@ -1,5 +1,5 @@
-// Applies the CRDs that lie beside this script, as this release's own: they were left by another release, or made by
-// hand, and Helm itself refuses to touch those. Needs nothing but Node.
+// Applies the CRD files in this script's folder and marks them as owned by this release. Helm refuses to change CRDs
+// that another release left behind or that were created manually. The script needs only Node.
 import { readdirSync, readFileSync } from 'node:fs';
 
 const server = `https://kubernetes.default.svc.${process.env.CLUSTER_DOMAIN}`;

@@ -1,9 +1,9 @@
-{{/* The name of everything of the operator: the release, so that two can stand side by side. */}}
+{{/* The base name of the operator's objects. It is the release name, so that two releases can coexist. */}}
 {{- define "holdfast.fullname" -}}
 {{- .Release.Name | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
 
-{{/* Cluster-wide objects carry the namespace too. */}}
+{{/* The names of cluster-wide objects also include the namespace. */}}
 {{- define "holdfast.clusterName" -}}
 {{- printf "%s-%s" .Release.Namespace (include "holdfast.fullname" .) -}}
 {{- end -}}
@@ -34,7 +34,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
 {{- end -}}
 
-{{/* The number that pods run as, or none. */}}
+{{/* The user ID that pods run as, or none. */}}
 {{- define "holdfast.runAsUser" -}}
 {{- $user := default "auto" .Values.runAsUser -}}
 {{- if ne (toString $user) "auto" -}}
@@ -57,23 +57,23 @@ seccompProfile:
   type: RuntimeDefault
 {{- end -}}
 
-{{/* What the operator may do in each namespace that it looks after. Secrets are never listed or watched. */}}
+{{/* The operator's permissions in each watched namespace. Secrets are never listed or watched. */}}
 {{- define "holdfast.namespacedRules" -}}
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters, users, acls, snapshots]
   verbs: [get, list, watch]
-# Those that clusters make of themselves.
+# For automatic and final snapshots.
 - apiGroups: [holdfast.dev]
   resources: [snapshots]
   verbs: [create, delete]
-# Finalizers stand in the metadata; and snapshots of its own it has read back.
+# For finalizers, and for setting spec.verify on automatic snapshots.
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters, snapshots]
   verbs: [patch]
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters/status, users/status, acls/status, snapshots/status]
   verbs: [get, patch]
-# For owner references that block deletion, where the API server asks for it.
+# For owner references that block deletion, if the API server enforces this permission.
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters/finalizers, snapshots/finalizers]
   verbs: [update]
@@ -89,7 +89,7 @@ seccompProfile:
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
-# Couriers of backups: their progress and their last words stand in their logs.
+# For backup jobs. The operator reads their progress and errors from their logs.
 - apiGroups: [batch]
   resources: [jobs]
   verbs: [get, create, delete]
@@ -110,7 +110,7 @@ seccompProfile:
   verbs: [list, create, patch]
 {{- end -}}
 
-{{/* Where `helm test` looks for its cluster. */}}
+{{/* The namespace of the cluster that `helm test` uses. */}}
 {{- define "holdfast.testNamespace" -}}
 {{- if .Values.test.namespace -}}
 {{- .Values.test.namespace -}}

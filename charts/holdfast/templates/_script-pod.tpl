@@ -1,6 +1,6 @@
 {{/*
-The pod of a script that talks to the API server: dict of root, name (of its ServiceAccount, and of the ConfigMap that
-holds it), script and env.
+The pod spec for a script that calls the API server. The argument is a dict with root, name (of the ServiceAccount and
+of the ConfigMap that holds the script), script and env.
 */}}
 {{- define "holdfast.scriptPod" -}}
 {{- $root := .root -}}

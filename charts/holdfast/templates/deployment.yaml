@@ -73,7 +73,7 @@ spec:
         - name: http-metrics
           containerPort: 8080
         startupProbe:
-          # Waits until the process is ready: a probe over HTTP would fail until then, each time with a Warning.
+          # Waits until the process is ready. An HTTP probe would create a Warning Event for each early failure.
           exec:
             command:
             - node

@@ -40,7 +40,7 @@ spec:
   endpoints:
   - port: http-metrics
     interval: {{ .interval }}
-    # The namespace of a metric is that of the cluster that it tells of, not the operator's.
+    # Keeps the namespace label of the cluster that a metric describes, instead of the operator's namespace.
     honorLabels: true
 {{- end }}
 {{- end }}
@@ -72,7 +72,7 @@ spec:
   podMetricsEndpoints:
   - port: http-metrics
     interval: {{ .interval }}
-    # Members name their namespace themselves.
+    # Members set their own namespace label.
     honorLabels: true
 {{- end }}
 {{- end }}
@@ -96,7 +96,7 @@ metadata:
 spec:
   groups:
   {{- range (fromYaml $alerts).groups }}
-  {{- /* Of an operator that is not scraped nobody knows whether it runs. */}}
+  {{- /* The operator alerts would always fire if the operator is not scraped. */}}
   {{- if or (ne .name "holdfast-operator") $.Values.metrics.serviceMonitor.create }}
   - {{ toYaml . | nindent 4 | trim }}
   {{- end }}

@@ -1,7 +1,7 @@
 {{- if .Values.rbac.create }}
 {{- $name := include "holdfast.fullname" . }}
 {{- $clusterName := include "holdfast.clusterName" . }}
-# Zones are labels of nodes, and whether volumes can grow is said by their class.
+# The operator reads zones from node labels, and volume expansion support from StorageClasses.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -62,7 +62,7 @@ subjects:
   namespace: {{ $.Release.Namespace }}
 {{- end }}
 ---
-# Which replica leads.
+# For leader election among the operator's replicas.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -20,8 +20,8 @@ const HEAD = `# Conditions
 
 <!-- Written by \`npm run generate\` from the tables in src/api. -->
 
-What \`status.conditions\` of each kind may say. \`kubectl describe\` shows them, each with a message that has the names and the
-numbers; most changes are also Events with the same reason. Where nothing stands under "what to do", there is nothing to do.
+This page lists the conditions and reasons in \`status.conditions\` of each kind. \`kubectl describe\` shows each condition with a
+message that has the details. Most changes also create an Event with the same reason. If a reason has no remedy, no action is needed.
 `;
 
 export function renderConditions(): string {
@@ -38,9 +38,9 @@ function section(type: string, { meaning, reasons }: ConditionInfo): string {
   return `
 ### ${type}
 
-${meaning}${isThere ? ' It is there only while it is true.' : ''}
+${meaning}${isThere ? ' This condition is present only while it is true.' : ''}
 
-| reason | what it means | what to do |
+| Reason | Meaning | Remedy |
 |---|---|---|
 ${rows.join('')}`;
 }

@@ -166,8 +166,8 @@ test('a wrong kind, a wrong version or a missing name is an error', () => {
   expect(errors).toEqual([
     'kind: must be MemoryCluster (kind)',
     'apiVersion: must be holdfast.dev/v1alpha1 (apiVersion)',
-    'metadata.name: must be given (required)',
-    'spec: must be given (required)',
+    'metadata.name: is required (required)',
+    'spec: is required (required)',
     ': must be an object (type)',
   ]);
 });

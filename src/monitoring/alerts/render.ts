@@ -58,7 +58,7 @@ export function renderAlerts(): string {
     'Alerts about a cluster have the labels `namespace` and `memorycluster`, and `shard` and `member` if they apply. The commands on this page omit',
     '`-n <namespace>`.',
     '',
-    '| alert | severity | after |',
+    '| Alert | Severity | Fires after |',
     '|---|---|---|',
   ];
   for (const { name, severity, for: duration } of ALERTS) {
@@ -72,13 +72,13 @@ export function renderAlerts(): string {
       '',
       means,
       '',
-      '**Look:**',
+      '**Diagnose:**',
       '',
       ...look.map((line) => `- ${line}`),
     );
     lines.push(
       '',
-      '**Do:**',
+      '**Fix:**',
       '',
       ...act.map((line) => `- ${line}`),
       '',

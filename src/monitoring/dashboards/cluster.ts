@@ -61,7 +61,7 @@ const now: Row = {
       width: 4,
       query: `max(holdfast_operator_memorycluster_stalled{${CLUSTER}})`,
       unit: 'none',
-      words: { 0: ['content', 'green'], 1: ['stalled', 'red'] },
+      words: { 0: ['OK', 'green'], 1: ['stalled', 'red'] },
       none: ['not scraped', 'gray'],
     },
     {
@@ -73,7 +73,7 @@ const now: Row = {
       query: `max(holdfast_oldest_uncommitted_seconds{${CHOSEN}})`,
       unit: 's',
       levels: ['green', [1, 'orange'], [5, 'red']],
-      words: { 0: ['nothing', 'green'] },
+      words: { 0: ['none', 'green'] },
     },
     {
       kind: 'figure',
@@ -166,7 +166,7 @@ const roles: Row = {
       width: 24,
       unit: 'none',
       words: {
-        0: ['joins', 'purple'],
+        0: ['joining', 'purple'],
         1: ['log', 'gray'],
         2: ['replica', 'blue'],
         3: ['primary', 'green'],
@@ -203,7 +203,7 @@ const clients: Row = {
       's',
       {
         p50: quantile(0.5, 'commit_duration_seconds'),
-        '99 of 100': quantile(0.99, 'commit_duration_seconds'),
+        p99: quantile(0.99, 'commit_duration_seconds'),
       },
       'The time until a write is on disk on a majority of the members. The reply waits for this, unless the cluster has `durability: async`.',
     ),

@@ -48,7 +48,7 @@ export const OPERATOR: Dashboard = {
           query: 'sum(holdfast_operator_is_leader)',
           unit: 'none',
           levels: ['red'],
-          words: { 0: ['no leader', 'red'], 1: ['acts', 'green'] },
+          words: { 0: ['no leader', 'red'], 1: ['running', 'green'] },
           none: ['not running, or not scraped', 'red'],
         },
         {
@@ -108,7 +108,7 @@ export const OPERATOR: Dashboard = {
               heading: 'Operator',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_stalled)`,
               unit: 'none',
-              words: { 0: ['content', 'transparent'], 1: ['stalled', 'red'] },
+              words: { 0: ['OK', 'transparent'], 1: ['stalled', 'red'] },
             },
             {
               heading: 'Serving shards',
@@ -125,7 +125,7 @@ export const OPERATOR: Dashboard = {
               heading: 'Backups',
               query: `max by (${CLUSTER_LABELS}) (holdfast_operator_memorycluster_backup_healthy)`,
               unit: 'none',
-              words: { 0: ['fail', 'red'], 1: ['succeed', 'transparent'] },
+              words: { 0: ['failing', 'red'], 1: ['OK', 'transparent'] },
               none: ['not automatic', 'transparent'],
             },
           ],
@@ -190,7 +190,7 @@ export const OPERATOR: Dashboard = {
           'The default memory limit in the chart is 256 MiB. The kernel kills the operator if it exceeds its limit.',
         ),
         graph(
-          'Processor',
+          'CPU',
           'percentunit',
           '{{instance}}',
           ofProcess(`rate(process_cpu_seconds_total${WINDOW})`),

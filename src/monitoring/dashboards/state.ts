@@ -6,7 +6,7 @@ export const SHARD_STATES: Words = {
   0: ['no primary', 'red'],
   1: ['no majority: writes wait', 'red'],
   2: ['at risk: no spare voter', 'orange'],
-  3: ['serves', 'green'],
+  3: ['serving', 'green'],
 };
 
 const SHARD = 'namespace, memorycluster, shard';

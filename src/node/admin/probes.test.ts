@@ -216,8 +216,8 @@ test('/readyz and /metrics return 503 if the command thread does not respond in 
 });
 
 test('a failed scrape returns 500 with the error, and the server keeps running', async () => {
-  const { get } = await start({ metrics: () => Promise.reject(new Error('no figures')) });
-  expect(await get('/metrics')).toEqual({ status: 500, body: 'no figures\n' });
+  const { get } = await start({ metrics: () => Promise.reject(new Error('no metrics')) });
+  expect(await get('/metrics')).toEqual({ status: 500, body: 'no metrics\n' });
   expect((await get('/readyz')).status).toBe(200);
 });
 

@@ -123,7 +123,7 @@ export function renderOptions(): string {
   ];
   for (const { title, rows } of OPTION_GROUPS) {
     lines.push('', `## ${title}`, '');
-    lines.push('| option | unit | default | allowed | why |');
+    lines.push('| Option | Unit | Default | Allowed values | Description |');
     lines.push('|---|---|---|---|---|');
     for (const key of Object.keys(rows) as OptionKey[]) lines.push(tableLine(key));
   }

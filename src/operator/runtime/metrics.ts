@@ -227,7 +227,7 @@ export function renderMetrics(): string {
     'The operator serves these metrics at `/metrics` on its metrics port. `npm run generate` creates this page from `src/operator/runtime/metrics.ts`.',
     'The metrics of members are in [METRICS.md](METRICS.md).',
     '',
-    '| metric | type | unit | labels | meaning |',
+    '| Metric | Type | Unit | Labels | Description |',
     '|---|---|---|---|---|',
     ...rows,
     '',

@@ -1,6 +1,6 @@
 {{/*
-Not empty when the CRD is there and not this release's, by the marks that Helm goes by: list of root and name. Without
-a Kubernetes to look at (`helm template`) nothing is there.
+Not empty if the CRD exists and Helm's ownership labels and annotations do not name this release. The argument is a list
+of root and name. Without a connection to Kubernetes (`helm template`), it is always empty.
 */}}
 {{- define "holdfast.crdToTakeOver" -}}
 {{- $root := first . -}}

@@ -1,6 +1,6 @@
 {{- /*
-CRDs outlive their release, and Helm refuses to install over what another release made. So those are left out of
-the release once, and a hook applies them and makes them the release's own; the next upgrade finds them in place.
+CRDs outlive their release, and Helm refuses to install over objects of another release. Such CRDs are omitted from this
+release once, and a hook applies them and marks them as owned by it. The next upgrade includes them normally.
 */ -}}
 {{- $found := list }}
 {{- if .Values.crds.create }}
@@ -66,7 +66,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   {{- include "holdfast.takeOverHook" . | nindent 2 }}
-    # After what it needs.
+    # Runs after the hooks that it depends on.
     helm.sh/hook-weight: "1"
 spec:
   backoffLimit: 3

@@ -29,7 +29,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 automountServiceAccountToken: false
 ---
-# The test makes its own cluster, reads its CA and removes it again.
+# The test creates its own cluster, reads its CA and deletes the cluster.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

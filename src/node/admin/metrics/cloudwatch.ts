@@ -179,7 +179,7 @@ export function renderCloudWatch(): string[] {
     'Each expression returns the CloudWatch node metric for each member, in the same unit. Counts are per minute. Scrape at least every',
     '30 seconds, or use a range longer than `[1m]`.',
     '',
-    '| CloudWatch | Prometheus | |',
+    '| CloudWatch | Prometheus | Notes |',
     '|---|---|---|',
     ...CLOUDWATCH.map(({ names, expression, note = '' }) => {
       const shown = names.map((name) => `\`${name}\``).join(', ');

@@ -88,7 +88,7 @@ export function renderMetrics(): string {
     'The label `peer` names the other member; select by that label. For compatibility, metrics with `peer` still repeat its value in `member`. In a later release, `member` will',
     'name the scraped member, as it already does in all other metrics and in `holdfast_replication_lag_seconds`.',
     '',
-    '| metric | type | label | meaning |',
+    '| Metric | Type | Label | Description |',
     '|---|---|---|---|',
   ];
   for (const key of KEYS) {
