@@ -1,6 +1,6 @@
 /** A member at rest is woken for what time brings, and for little else. */
 import { expect, test } from 'vitest';
-import { TICK_MS } from '#node/shard/tick-interval.ts';
+import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';

@@ -1,7 +1,8 @@
 /** Runs a member in the event loop: ticks, a turn after clients' input, a reaction after peers' and the disk's. */
 import type { Clock } from '#base/clock.ts';
 import type { Member } from '#node/shard/member.ts';
-import { Pace, TICK_MS } from '#node/shard/tick-interval.ts';
+import { TICK_MS } from '#node/shard/missed-ticks.ts';
+import { Pace } from '#node/shard/tick-interval.ts';
 
 export interface LoopOptions {
   readonly clock: Clock;

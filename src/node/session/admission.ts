@@ -10,7 +10,6 @@ import {
   CROSS_SLOT,
   growsLongKey,
   growsMemory,
-  keyBytesInEffects,
   namesKeptKey,
   NO_SLOT,
   NOWHERE,
@@ -18,7 +17,8 @@ import {
   slotOfQueue,
   unknownSubcommand,
 } from './checks.ts';
-import type { Refusal, SessionHost } from './host.ts';
+import type { ClientState } from './connection/client-state.ts';
+import type { Refusal, Router, ShardState } from './host.ts';
 import { isForThisMember } from './member-commands.ts';
 import {
   denialOf,
@@ -27,12 +27,42 @@ import {
   refuse,
   refuseTooEarly,
   refuseUnknown,
+  type RejectionHost,
 } from './rejections.ts';
-import type { Session } from './session.ts';
 import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
+import { keyBytesInEffects } from './transaction.ts';
+
+/** A session whose command can be parked until the host lets it run. */
+interface Client extends ClientState {
+  park(entry: CommandEntry, args: Arguments): void;
+}
+
+export interface AdmissionHost<S>
+  extends RejectionHost,
+    Pick<Router<S>, 'leadOn' | 'route'>,
+    Pick<
+      ShardState,
+      | 'clusterMode'
+      | 'diskFull'
+      | 'formatLevel'
+      | 'keyspace'
+      | 'limits'
+      | 'loaded'
+      | 'node'
+      | 'outOfMemory'
+    > {
+  readonly runner: {
+    readonly scripts: {
+      readonly paused: boolean;
+      readonly isLong: boolean;
+      readonly busyError: string;
+    };
+    run(session: S, entry: CommandEntry, args: Arguments): void;
+  };
+}
 
 /** Takes in a command as it was sent. */
-export function admit(session: Session, host: SessionHost, args: Arguments): void {
+export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args: Arguments): void {
   let entry = host.node.commands.find(args);
   if (entry === undefined) {
     refuseUnknown(session, host, args);
@@ -59,9 +89,9 @@ export function admit(session: Session, host: SessionHost, args: Arguments): voi
 }
 
 /** Takes in a well-formed command, for the first time or after it was parked. */
-export function admitKnown(
-  session: Session,
-  host: SessionHost,
+export function admitKnown<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): void {
@@ -107,9 +137,9 @@ export function admitKnown(
 }
 
 /** True when the command is the primary's, and that is another member: it is parked, or refused when there is none. */
-function isLedOn(
-  session: Session,
-  host: SessionHost,
+function isLedOn<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
@@ -122,9 +152,9 @@ function isLedOn(
 }
 
 /** Checks the user's rights; answers and returns false when they do not suffice. */
-function isAllowed(
-  session: Session,
-  host: SessionHost,
+function isAllowed<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
@@ -135,9 +165,9 @@ function isAllowed(
 }
 
 /** The slot of the keys of the command, or of all that EXEC would run; {@link NOWHERE} when it needs no slot. */
-function slotOfAll(
-  { transaction }: Session,
-  { keyspace, clusterMode, runner }: SessionHost,
+function slotOfAll<S extends Client>(
+  { transaction }: S,
+  { keyspace, clusterMode, runner }: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): number {
@@ -153,9 +183,9 @@ function slotOfAll(
 }
 
 /** Asks the host whether the slot is served here; answers or parks and returns false when not. */
-function isRouted(
-  session: Session,
-  host: SessionHost,
+function isRouted<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
   slot: number,
@@ -177,9 +207,9 @@ function isRouted(
   return false;
 }
 
-function answerRefusal(
-  session: Session,
-  host: SessionHost,
+function answerRefusal<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
   entry: CommandEntry,
   slot: number,
   refusal: Exclude<Refusal, { kind: 'park' }>,
@@ -190,7 +220,12 @@ function answerRefusal(
   else redirect(session, host, entry, ERRORS.moved(slot, refusal.endpoint));
 }
 
-function queue(session: Session, host: SessionHost, entry: CommandEntry, args: Arguments): void {
+function queue<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): void {
   const { transaction, output } = session;
   // what will not run is not kept
   if (!transaction.broken) transaction.add(entry, args);

@@ -16,9 +16,6 @@ export const CROSS_SLOT = -2;
 /** It touches no keyspace, so it runs wherever it is. */
 export const NOWHERE = -3;
 
-/** With no more arguments a command has a single element, whose effect is about as large as the request. */
-const FEW_ARGUMENTS = 4;
-
 const SPACE = 0x20;
 const CR = 0x0d;
 const keyPositions = new KeyPositions();
@@ -122,14 +119,6 @@ export function slotOfQueue(transaction: Transaction, keyspace: Keyspace): numbe
     slot = next;
   }
   return slot;
-}
-
-/**
- * Bytes that keys take in the effects of a command with many elements: each element's effect names the key. So a
- * request of 1 MB may mean 100 GB of log.
- */
-export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Arguments): number {
-  return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;
 }
 
 /**

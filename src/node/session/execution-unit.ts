@@ -9,19 +9,26 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { SessionHost } from './host.ts';
+import type { ShardState, UnitBoundaries } from './host.ts';
+import type { Pushes } from './push/pushes.ts';
 import type { Session } from './session.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
+
+export interface UnitHost
+  extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'>,
+    Pick<UnitBoundaries, 'beginUnit' | 'reloadKeyspace'> {
+  readonly pushes: Pushes;
+}
 
 export class Unit {
   /** It reads everything: its reply waits for the newest batch. */
   readsWhole = false;
-  readonly #host: SessionHost;
+  readonly #host: UnitHost;
   readonly #keyspace: Keyspace;
   /** Length of the recorded effects when it began. */
   #effectsBefore = 0;
 
-  constructor(host: SessionHost) {
+  constructor(host: UnitHost) {
     this.#host = host;
     this.#keyspace = host.keyspace;
   }

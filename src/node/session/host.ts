@@ -1,6 +1,6 @@
 /**
- * What a connection's session asks of the shard that it runs on. The shard implements it; tests use a
- * small real one.
+ * The interfaces through which sessions use their shard. Each part of this module picks the members that it needs.
+ * The shard implements all of them, and so does `testing/host.ts`.
  *
  * The order of calls for one command (or one EXEC, which is one unit, rule W4):
  * `route`* → `beginUnit` → the commands run on `keyspace` → `endUnit(awaitedBatch)`. Between `beginUnit` and
@@ -17,14 +17,9 @@ import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
-import type { Monitors } from './push/monitors.ts';
-import type { Publisher } from './push/publisher.ts';
-import type { Caches } from './push/client-tracking.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
-import type { Pushes, PushLimits } from './push/pushes.ts';
+import type { PushLimits } from './push/push-queue.ts';
 import type { CommandStatistics } from './statistics.ts';
-import type { Runner } from './runner.ts';
-import type { Session } from './session.ts';
 
 /** What scripts need of the shell. */
 export interface LuaParts {
@@ -65,10 +60,10 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   readonly scriptStallMs: number;
 }
 
-export interface SessionHost {
+/** The shard's data, settings and counters. */
+export interface ShardState {
   readonly keyspace: Keyspace;
   readonly node: NodePort;
-  readonly runner: Runner;
   /** False: clients see a plain Redis. No command has a slot, so any keys go together. */
   readonly clusterMode: boolean;
   readonly clock: Clock;
@@ -76,16 +71,8 @@ export interface SessionHost {
   readonly turnMs: number;
   /** Where sessions write what may leave when this turn ends; the host clears it when it has released them. */
   readonly replies: ReplyWriter;
-  /** What connections are sent unasked. The host releases it after the replies, and discards it at a step-down. */
-  readonly pushes: Pushes;
-  readonly publisher: Publisher;
-  /** Client-side caches. The host calls its `broadcast` before it releases pushes, and `forgetAll` when it must. */
-  readonly caches: Caches;
-  readonly monitors: Monitors;
   readonly clientMemory: ClientMemory;
   readonly lua: LuaParts;
-  /** All connections by their ids. */
-  readonly sessions: ReadonlyMap<number, Session>;
   readonly limits: SessionLimits & CommandLimits;
   readonly statistics: CommandStatistics;
   readonly aclLog: AclLog;
@@ -111,24 +98,42 @@ export interface SessionHost {
   readonly newestBatch: number;
   /** False with `durability: async`: replies wait for the lease alone (lifts W1 and W2). */
   readonly waitsForCommit: boolean;
+  /** A client is about to read here as at a replica (READONLY). */
+  replicaRead(): void;
+  /** A browser was made to send commands from `address`; its connection is closed. */
+  webRequestRefused(address: string): void;
+}
 
+/** Decides where and when a command of session `S` may run. */
+export interface Router<S> {
   /**
    * May a command that reads (or, if `write`, changes) `slot` run here now? `slot` is -1 for a command that
-   * touches the keyspace without naming keys (DBSIZE, FLUSHALL), and for all without {@link clusterMode}. null means
+   * touches the keyspace without naming keys (DBSIZE, FLUSHALL), and for all without cluster mode. null means
    * yes. `readOnly` is the session's READONLY state; `entry` is for hosts that want to know more.
    */
-  route(slot: number, write: boolean, session: Session, entry: CommandEntry): Refusal | null;
+  route(slot: number, write: boolean, session: S, entry: CommandEntry): Refusal | null;
   /**
-   * Without {@link clusterMode}: a command that not any member may answer has come. Null: it runs here. `park`: its
+   * Without cluster mode: a command that not any member may answer has come. Null: it runs here. `park`: its
    * connection is led to the primary, by `Session.leave`, or the command is asked for again.
    */
-  leadOn(session: Session, entry: CommandEntry): Refusal | null;
+  leadOn(session: S, entry: CommandEntry): Refusal | null;
   /** Does a slot that a command has come by without naming it belong to this shard? */
   owns(slot: number): boolean;
   /** Writes to this slot, or to all keys (-1), have to wait until slots have moved; a script cannot. */
   holdsWrites(slot: number): boolean;
   /** Why a script of this connection may not write here now: an error; null when it may. */
-  refusalOfWrite(session: Session): string | null;
+  refusalOfWrite(session: S): string | null;
+}
+
+/** Keeps the effects of an execution unit in one batch. */
+export interface UnitBoundaries {
+  /** A unit starts: calls `keyspace.beginCommand()`, at this turn's time. */
+  beginUnit(): void;
+  /**
+   * The unit ended. `awaitedBatch` is the highest index that its reply depends on, 0 when it depends on nothing but
+   * the lease. The host may close the batch now.
+   */
+  endUnit(awaitedBatch: number): void;
   /**
    * A script takes long: its unit stays open, and nothing else may touch the keyspace, while `runner.scripts.paused`.
    * Call `runner.resumeScript` in each turn until it is over, and `runner.abandonScript` before a step-down.
@@ -139,33 +144,26 @@ export interface SessionHost {
    * unit may start until the host has reloaded the keyspace from the log.
    */
   reloadKeyspace(): void;
-  /** A unit starts: calls `keyspace.beginCommand()`, at this turn's time. */
-  beginUnit(): void;
-  /**
-   * The unit ended. `awaitedBatch` is the highest index that its reply depends on, 0 when it depends on nothing but
-   * the lease. The host may close the batch now.
-   */
-  endUnit(awaitedBatch: number): void;
-  /** Call the session's `release(index)` at the end of this turn, after which nothing of it is in `replies`. */
-  awaitTurn(session: Session): void;
-  /**
-   * The session's command is blocked: ask it by `runner.waker.wake` when the copies that it waits for may be there, and
-   * at its deadline; or end it by `runner.waker.unblock`. The waker itself sees to those that wait for keys.
-   */
-  awaitWake(session: Session, command: BlockedCommand): void;
-  /** The session has answered: forget what {@link awaitWake} said. */
-  awaitNoWake(session: Session): void;
+}
+
+/** Calls sessions of type `S` back later. */
+export interface Scheduler<S> {
   /**
    * Commands that wait for keys may run now. When they may again, or there were many, the host calls
    * `runner.waker.serve` at the end of a turn.
    */
   readonly servesWaiting: boolean;
+  /** Call the session's `release(index)` at the end of this turn, after which nothing of it is in `replies`. */
+  awaitTurn(session: S): void;
+  /**
+   * The session's command is blocked: ask it by `runner.waker.wake` when the copies that it waits for may be there, and
+   * at its deadline; or end it by `runner.waker.unblock`. The waker itself sees to those that wait for keys.
+   */
+  awaitWake(session: S, command: BlockedCommand): void;
+  /** The session has answered: forget what {@link awaitWake} said. */
+  awaitNoWake(session: S): void;
   /** Call the session's `resume` in a later turn: it had stopped at its own limit and may go on. */
-  resumeLater(session: Session): void;
-  /** A client is about to read here as at a replica (READONLY). */
-  replicaRead(): void;
-  /** A browser was made to send commands from `address`; its connection is closed. */
-  webRequestRefused(address: string): void;
+  resumeLater(session: S): void;
   /** The connection is over, for whatever reason; called once. The host forgets the session. */
-  ended(session: Session): void;
+  ended(session: S): void;
 }

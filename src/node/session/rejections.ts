@@ -8,8 +8,10 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS, PROTOCOL_ERRORS } from '#node/resp/errors.ts';
 import { errorCode, unknownCommand } from './checks.ts';
 import type { ClientState } from './connection/client-state.ts';
-import type { SessionHost } from './host.ts';
 import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
+import type { ShardState } from './host.ts';
+
+export type RejectionHost = Pick<ShardState, 'statistics' | 'users' | 'webRequestRefused'>;
 
 const deniedAt: DeniedAt = { argument: 0 };
 
@@ -46,7 +48,7 @@ export function whyDenied(
  */
 export function refuse(
   session: ClientState,
-  host: SessionHost,
+  host: RejectionHost,
   entry: CommandEntry | null,
   error: string,
 ): void {
@@ -65,7 +67,7 @@ export function refuse(
  */
 export function refuseTooEarly(
   session: ClientState,
-  host: SessionHost,
+  host: RejectionHost,
   { name }: CommandEntry,
 ): void {
   refuse(session, host, null, ERRORS.loading);
@@ -76,7 +78,7 @@ export function refuseTooEarly(
  * Refuses what is in no table. A browser that a web page makes talk to us sends `POST` or `Host:` before what the page
  * wants to have run: as in Redis that ends the connection, with all that came with it.
  */
-export function refuseUnknown(session: ClientState, host: SessionHost, args: Arguments): void {
+export function refuseUnknown(session: ClientState, host: RejectionHost, args: Arguments): void {
   if (args.equalsIgnoreCase(0, 'POST') || args.equalsIgnoreCase(0, 'HOST:')) {
     host.webRequestRefused(session.remoteAddress);
     session.abort();
@@ -88,7 +90,7 @@ export function refuseUnknown(session: ClientState, host: SessionHost, args: Arg
 /** Refuses a command that belongs elsewhere: as {@link refuse}, but EXEC gets the error as it is. */
 export function redirect(
   session: ClientState,
-  host: SessionHost,
+  host: RejectionHost,
   entry: CommandEntry,
   error: string,
 ): void {
@@ -98,7 +100,11 @@ export function redirect(
 }
 
 /** Answers an error that ends the connection: what comes after it cannot be understood, or is too much. */
-export function endByError(session: ClientState, { statistics }: SessionHost, error: string): void {
+export function endByError(
+  session: ClientState,
+  { statistics }: RejectionHost,
+  error: string,
+): void {
   const { output } = session;
   const from = output.writer.length;
   output.writer.error(error);
@@ -110,7 +116,7 @@ export function endByError(session: ClientState, { statistics }: SessionHost, er
 
 function answer(
   session: ClientState,
-  { statistics }: SessionHost,
+  { statistics }: RejectionHost,
   entry: CommandEntry | null,
   error: string,
 ): void {

@@ -21,13 +21,26 @@ import { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import { admitKeys, errorCode } from './checks.ts';
-import type { SessionHost } from './host.ts';
-import type { Push } from './push/pushes.ts';
-import { ScriptRunner } from './scripting/script-runner.ts';
+import type { Scheduler, ShardState, UnitBoundaries } from './host.ts';
+import type { Monitors } from './push/monitors.ts';
+import type { Push } from './push/push-queue.ts';
+import { type ScriptHost, ScriptRunner } from './scripting/script-runner.ts';
 import type { Session } from './session.ts';
 import { withStoredNames } from './stored-names.ts';
-import { Unit } from './execution-unit.ts';
-import { Waker } from './blocking/waker.ts';
+import { Unit, type UnitHost } from './execution-unit.ts';
+import { Waker, type WakerHost } from './blocking/waker.ts';
+
+export interface RunnerHost
+  extends UnitHost,
+    WakerHost,
+    ScriptHost,
+    Pick<ShardState, 'replies'>,
+    Pick<Scheduler<Session>, 'servesWaiting'>,
+    Pick<UnitBoundaries, 'scriptPaused'> {
+  readonly monitors: Monitors;
+  /** All connections by their ids. */
+  readonly sessions: ReadonlyMap<number, Session>;
+}
 
 const MINUS = 0x2d;
 /** With more than so many a command is timed each time. */
@@ -60,7 +73,7 @@ export class Runner implements CommandContext {
   /** Of those whose command has blocked. */
   readonly waker: Waker;
   readonly scripts: ScriptRunner;
-  readonly #host: SessionHost;
+  readonly #host: RunnerHost;
   readonly #unit: Unit;
   readonly #slowCommands: SlowCommands;
   #session: Session | null = null;
@@ -70,7 +83,7 @@ export class Runner implements CommandContext {
   /** What the client sent, while {@link args} has other names. */
   #given: Arguments | null = null;
 
-  constructor(host: SessionHost) {
+  constructor(host: RunnerHost) {
     this.#host = host;
     this.keyspace = host.keyspace;
     this.node = host.node;

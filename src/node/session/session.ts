@@ -21,16 +21,32 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import type { RequestDecoder } from '#node/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import { admit, admitKnown } from './admission.ts';
+import { type AdmissionHost, admit, admitKnown } from './admission.ts';
 import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
-import { ClientState } from './connection/client-state.ts';
+import { ClientState, type ClientStateHost } from './connection/client-state.ts';
 import { type ClientConnection, unsentMemory } from './connection/connection.ts';
 import { describeSession } from './connection/client-info.ts';
-import type { SessionHost } from './host.ts';
 import { Input } from './connection/input.ts';
+import type { Scheduler, ShardState } from './host.ts';
 import { LOOK_AHEAD_EVERY, lookAhead } from './prefetch.ts';
-import type { Push } from './push/pushes.ts';
+import type { Caches } from './push/client-tracking.ts';
+import type { Monitors } from './push/monitors.ts';
+import type { Push } from './push/push-queue.ts';
+import type { Pushes } from './push/pushes.ts';
 import { endByError } from './rejections.ts';
+
+/** Everything that a session needs from its shard. */
+export type SessionHost = ClientStateHost &
+  AdmissionHost<Session> &
+  Pick<ShardState, 'clientMemory' | 'overloaded' | 'turnMs'> &
+  Pick<Scheduler<Session>, 'awaitTurn' | 'ended' | 'resumeLater'> & {
+    readonly runner: { readonly waker: { forget(session: Session): void } };
+    /** What connections are sent unasked. The host releases it after the replies, and discards it at a step-down. */
+    readonly pushes: Pushes;
+    /** Client-side caches. The host calls its `broadcast` before it releases pushes, and `forgetAll` when it must. */
+    readonly caches: Caches;
+    readonly monitors: Monitors;
+  };
 
 /** What a client has sent and was not run is never more: its parts have limits of their own. */
 const MOST_UNRUN_BYTES = 2 ** 31 - 1;
@@ -40,7 +56,7 @@ const MOST_UNRUN_BYTES = 2 ** 31 - 1;
  */
 const TIGHT_UNSENT_BYTES = 64 * 1024;
 
-export class Session extends ClientState implements SessionPort, MemoryUser {
+export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
   /** The host's notes: it will release this session at the end of the turn; its place among the withheld, or -1. */
   awaited = false;
   withheldAt = -1;

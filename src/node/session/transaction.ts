@@ -6,7 +6,6 @@ import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { nameIn, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
 import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
 import { Arguments } from '#node/resp/arguments.ts';
-import { keyBytesInEffects } from './checks.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
 const ARGUMENT_BYTES = 24;
@@ -161,4 +160,15 @@ export class Transaction {
     }
     for (const twin of twins) this.watch(keyspace, twin, 0, twin.length);
   }
+}
+
+/** With no more arguments a command has a single element, whose effect is about as large as the request. */
+const FEW_ARGUMENTS = 4;
+
+/**
+ * Bytes that keys take in the effects of a command with many elements: each element's effect names the key. So a
+ * request of 1 MB may mean 100 GB of log.
+ */
+export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Arguments): number {
+  return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;
 }

@@ -8,7 +8,7 @@ import type { Options } from '#node/config/options.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
-import { PUSH_LIMITS } from '#node/session/push/pushes.ts';
+import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 import type { MemberLimits, MemberOptions } from './options.ts';
 import type { Ownership } from './slots/ownership.ts';
 

@@ -4,8 +4,7 @@
  */
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { MissedTicks } from './missed-ticks.ts';
-import { TICK_MS } from './tick-interval.ts';
+import { MissedTicks, TICK_MS } from './missed-ticks.ts';
 
 const KEYS_IN_A_STEP = 200;
 /** Also a bound where the clock stands still while a tick runs. */

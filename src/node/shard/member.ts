@@ -17,6 +17,7 @@ import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#node/resp/errors.ts';
+import type { MemberState } from './member-state.ts';
 import { EntryApplier, type EntryApplierEvents, durableLog } from './replication/entry-applier.ts';
 import { FormatEntries } from './replication/format-level.ts';
 import { Batches } from './replication/batches.ts';
@@ -57,7 +58,7 @@ const SLICE_ELEMENTS = 2000;
 /** Why a change of the membership was refused, or that it is not known whether it was made. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
 
-export class Member {
+export class Member implements MemberState {
   readonly raft: Raft;
   readonly batches: Batches;
   readonly applier: EntryApplier;

@@ -2,7 +2,9 @@
  * Work that is done a part in every tick keeps its share of the time when ticks come late. Deep pipelines make long
  * turns: with parts of a fixed size, the more the clients did, the less would be cleared up behind them.
  */
-import { TICK_MS } from './tick-interval.ts';
+
+/** The interval between two ticks of a busy member. */
+export const TICK_MS = 10;
 
 /** No more are made up for at once. */
 const MOST_TICKS = 20;

@@ -7,10 +7,22 @@
  * - after a step-down the keyspace is what the log holds, or is being read anew (W6).
  */
 import { invariant } from '#base/invariant.ts';
+import type { ClientsState } from './clients/clients-state.ts';
+import type { MemberState } from './member-state.ts';
 import type { Checkpoints } from './snapshots/checkpoints.ts';
 import { HandOver, type HandOverRequest, type HandOverResult } from './replication/switchover.ts';
-import type { Member } from './member.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
+
+interface RoleMember
+  extends Pick<
+    MemberState,
+    'ahead' | 'applier' | 'batches' | 'keyspace' | 'raft' | 'slotMoves' | 'snapshots'
+  > {
+  readonly host: Pick<
+    ClientsState,
+    'othersHaveRoom' | 'readers' | 'steppedDown' | 'withheldReplies'
+  >;
+}
 
 export class Role {
   state: ServingState = 'replica';
@@ -20,7 +32,7 @@ export class Role {
   keyspaceIsInvalid = false;
   /** Terms in which another member was seen to lead, or this one led. */
   leaderChanges = 0;
-  readonly #member: Member;
+  readonly #member: RoleMember;
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
   readonly #checkpoints: Checkpoints;
@@ -32,7 +44,7 @@ export class Role {
   #lastTerm = 0;
 
   constructor(
-    member: Member,
+    member: RoleMember,
     options: MemberOptions,
     ports: MemberPorts,
     checkpoints: Checkpoints,
@@ -74,13 +86,13 @@ export class Role {
     else this.#setState('pending');
   }
 
-  /** See {@link Member.reload}. */
+  /** See `Member.reload`. */
   reload(): void {
     this.reloading = true;
     this.#ports.wake();
   }
 
-  /** See `SessionHost.reloadKeyspace`. Earlier units are committed first, as for {@link reload}. */
+  /** See `UnitBoundaries.reloadKeyspace`. Earlier units are committed first, as for {@link reload}. */
   discardKeyspace(): void {
     this.keyspaceIsInvalid = true;
     this.#follow();
@@ -97,7 +109,7 @@ export class Role {
     this.#ports.events.keyspaceRebuilding(applier.committedIndex);
   }
 
-  /** See {@link Member.handOver}. */
+  /** See `Member.handOver`. */
   handOver(request: HandOverRequest): Promise<HandOverResult> {
     const done = this.#handOver.start(request, this.#ports.clock.monotonicMs());
     this.#ports.wake();

@@ -1,16 +1,19 @@
 /** What only tests may do to a member: the port of CONFIG and DEBUG (`enable-test-commands`). */
 import type { TestPort } from '#node/commands/node-port.ts';
-import type { Member } from './member.ts';
-import type { ServingHost } from './clients/serving.ts';
+import type { ClientsState } from './clients/clients-state.ts';
+import type { MemberState } from './member-state.ts';
+
+export type TestedMember = Pick<MemberState, 'activeExpire' | 'keyspace' | 'reload'>;
+export type TestedHost = Pick<ClientsState, 'figures' | 'settingsChanged' | 'statistics'>;
 
 export class TestCommands implements TestPort {
   scriptsMayDebug = false;
-  readonly #member: Member;
-  readonly #host: ServingHost;
+  readonly #member: TestedMember;
+  readonly #host: TestedHost;
   readonly #stall: (durationMs: number) => void;
 
   /** @param stall stands still for so long */
-  constructor(member: Member, host: ServingHost, stall: (durationMs: number) => void) {
+  constructor(member: TestedMember, host: TestedHost, stall: (durationMs: number) => void) {
     this.#member = member;
     this.#host = host;
     this.#stall = stall;

@@ -2,10 +2,18 @@
  * When a member ticks next. While clients, a log or a keyspace keep it busy that is every few milliseconds. A member at
  * rest is woken only for what time alone brings: an idle one costs next to nothing.
  */
-import type { Member } from './member.ts';
+import type { ClientsState } from './clients/clients-state.ts';
+import type { MemberState } from './member-state.ts';
+import { TICK_MS } from './missed-ticks.ts';
 
-/** Milliseconds between two ticks of a member that is busy. */
-export const TICK_MS = 10;
+interface TickingMember
+  extends Pick<
+    MemberState,
+    'applier' | 'expiresInMs' | 'parking' | 'raft' | 'slotMoves' | 'snapshots' | 'state' | 'tidies'
+  > {
+  readonly host: Pick<ClientsState, 'blocked' | 'pause' | 'runner' | 'withheldReplies'>;
+}
+
 /** A member at rest ticks so often in an election timeout though nothing is due: it watches disks and clocks. */
 const TICKS_IN_TIMEOUT = 4;
 /** So many of these pass after the last input before it rests: some of what an input sets off is seen to by ticks. */
@@ -27,7 +35,7 @@ export class Pace {
   }
 
   /** To be asked after a tick: milliseconds until the next. */
-  next(member: Member, nowMs: number): number {
+  next(member: TickingMember, nowMs: number): number {
     const restMs = restOf(member, nowMs);
     this.#calmTicks = restMs === 0 ? 0 : this.#calmTicks + 1;
     if (this.#calmTicks <= CALM_TICKS) return TICK_MS;
@@ -36,7 +44,7 @@ export class Pace {
 }
 
 /** For how long a member could do without a tick; 0 when something is under way that ticks move on. */
-function restOf(member: Member, nowMs: number): number {
+function restOf(member: TickingMember, nowMs: number): number {
   const { raft, applier, host, snapshots, slotMoves } = member;
   const { scripts } = host.runner;
   const isBusy =

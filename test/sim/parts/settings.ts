@@ -1,7 +1,7 @@
 /** What simulated members are told that no seed changes. */
 import type { MemberLimits, ProcessFacts } from '#node/shard/options.ts';
 import type { SessionLimits } from '#node/session/host.ts';
-import { PUSH_LIMITS } from '#node/session/push/pushes.ts';
+import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 
 export const LIMITS: MemberLimits = {
   maxEntryBytes: 1 << 20,

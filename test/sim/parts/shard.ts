@@ -21,7 +21,7 @@ import { Member } from '#node/shard/member.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import type { Settings } from '#node/shard/replication/payload.ts';
-import { TICK_MS } from '#node/shard/tick-interval.ts';
+import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { SimConnection } from '../clients/client.ts';
 import { SimDiskError } from './disk-error.ts';

@@ -7,27 +7,45 @@
  */
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { errorCode } from '#node/session/checks.ts';
-import type { SessionHost } from '#node/session/host.ts';
+import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
+import type { Caches } from '#node/session/push/client-tracking.ts';
+import type { Pushes } from '#node/session/push/pushes.ts';
 import { KeyLines } from './wait-queues.ts';
 import { denialOf } from '#node/session/rejections.ts';
-import type { Runner } from '#node/session/runner.ts';
 import type { Session } from '#node/session/session.ts';
 import { withStoredNames } from '#node/session/stored-names.ts';
 import type { Unit } from '#node/session/execution-unit.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 
+export interface WakerHost
+  extends Pick<ShardState, 'clock' | 'keyspace' | 'statistics' | 'waitsForCommit'>,
+    Pick<Scheduler<Session>, 'awaitNoWake' | 'awaitTurn' | 'awaitWake' | 'resumeLater'>,
+    Pick<UnitBoundaries, 'beginUnit' | 'endUnit'> {
+  readonly caches: Caches;
+  readonly pushes: Pushes;
+}
+
+/** The part of the runner that retries blocked commands. */
+interface WakerRunner extends CommandContext {
+  readonly scripts: { readonly paused: boolean };
+  goTo(session: Session, args: Arguments): number;
+  ask(session: Session, command: BlockedCommand, entry: CommandEntry): boolean;
+  countIfError(entry: CommandEntry, from: number): void;
+}
+
 export class Waker {
-  readonly #host: SessionHost;
-  readonly #runner: Runner;
+  readonly #host: WakerHost;
+  readonly #runner: WakerRunner;
   readonly #unit: Unit;
   readonly #keyLines: KeyLines;
   readonly #interrupted = new Map<Session, string | null>();
 
-  constructor(host: SessionHost, runner: Runner, unit: Unit) {
+  constructor(host: WakerHost, runner: WakerRunner, unit: Unit) {
     this.#host = host;
     this.#runner = runner;
     this.#unit = unit;
@@ -133,7 +151,7 @@ export class Waker {
     this.#interrupted.clear();
   }
 
-  /** Asks, as a unit, those whose keys have changed when they could not be asked; see {@link SessionHost}. */
+  /** Asks, as a unit, those whose keys have changed when they could not be asked; see {@link Scheduler.servesWaiting}. */
   serve(): void {
     if (!this.#host.keyspace.awaitedHaveChanged) return;
     this.#host.beginUnit();

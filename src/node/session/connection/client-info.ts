@@ -1,13 +1,16 @@
 /** One line of CLIENT LIST (Redis 7.2: catClientInfoString). */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { SessionHost } from '#node/session/host.ts';
-import type { Session } from '#node/session/session.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { ClientState } from './client-state.ts';
+import type { Input } from './input.ts';
+
+type Described = ClientState & { readonly input: Input };
 
 /** What a connection takes that has neither sent nor waits for anything: its session and its socket. */
 const IDLE_BYTES = 4096;
 
-function flagsOf(session: Session, keyspace: Keyspace): string {
+function flagsOf(session: Described, keyspace: Keyspace): string {
   const { tracking, transaction } = session;
   let flags = '';
   if (session.monitoring) flags += 'O';
@@ -27,14 +30,14 @@ function flagsOf(session: Session, keyspace: Keyspace): string {
 
 /** Is the connection of this kind, as CLIENT LIST and KILL name them? */
 export function isOfType(
-  { subscribed }: Session,
+  { subscribed }: Described,
   type: NonNullable<ClientFilter['type']>,
 ): boolean {
   return type === (subscribed.empty ? 'normal' : 'pubsub');
 }
 
 /** What the connection takes, in bytes. */
-export function memoryOfSession(session: Session): number {
+export function memoryOfSession(session: Described): number {
   const { connection, input, output, pushes, transaction } = session;
   const { bufferedBytes, freeBytes, argumentBytes } = input.decoder;
   const received = bufferedBytes + freeBytes + argumentBytes;
@@ -48,8 +51,8 @@ export function memoryOfSession(session: Session): number {
  * @param argumentBytes of the request that runs or has not arrived whole.
  */
 export function describeSession(
-  session: Session,
-  { clock, keyspace }: SessionHost,
+  session: Described,
+  { clock, keyspace }: Pick<ShardState, 'clock' | 'keyspace'>,
   argumentBytes: number,
 ): string {
   const { transaction, connection, input, output, subscribed } = session;

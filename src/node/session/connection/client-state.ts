@@ -11,23 +11,37 @@ import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { Arguments } from '#node/resp/arguments.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Publisher } from '#node/session/push/publisher.ts';
 import type { ClientConnection } from './connection.ts';
-import type { SessionHost } from '#node/session/host.ts';
 import { mayKeepListening } from '#node/session/push/listening-permissions.ts';
 import { Output } from './output.ts';
 import type { Tracking } from '#node/session/push/client-tracking.ts';
 import { lostChannelOf } from '#node/pubsub/message.ts';
 import { Subscribed, type SubscriptionKind } from '#node/pubsub/subscriptions.ts';
-import { Push, PushQueue } from '#node/session/push/pushes.ts';
+import { Push, PushQueue } from '#node/session/push/push-queue.ts';
 import { Transaction } from '#node/session/transaction.ts';
 import { LEAVES_AT_ONCE } from './pending-replies.ts';
+
+export interface ClientStateHost
+  extends Pick<
+    ShardState,
+    'aclLog' | 'clock' | 'keyspace' | 'limits' | 'node' | 'replicaRead' | 'replies' | 'users'
+  > {
+  readonly publisher: Publisher;
+  readonly runner: {
+    /** The arguments of the running command. */
+    readonly args: Arguments;
+    readonly scripts: { readonly running: boolean };
+  };
+}
 
 /** Of a connection that is not blocked. */
 const NO_ARGUMENTS = new Arguments();
 /** Larger arguments are not kept beyond their command. */
 const KEPT_ARGUMENT_BYTES = 256;
 
-export abstract class ClientState {
+export abstract class ClientState<Host extends ClientStateHost = ClientStateHost> {
   readonly id: number;
   readonly connection: ClientConnection;
   readonly output: Output;
@@ -69,13 +83,13 @@ export abstract class ClientState {
   inLongScript = false;
   /** The connection ends when what is written has left. */
   closing = false;
-  protected readonly host: SessionHost;
+  protected readonly host: Host;
   #user: User;
   #authenticated = false;
   /** Commands need AUTH first; kept, since every command asks. */
   authRequired: boolean;
 
-  constructor(connection: ClientConnection, host: SessionHost) {
+  constructor(connection: ClientConnection, host: Host) {
     this.id = connection.id;
     this.connection = connection;
     this.host = host;

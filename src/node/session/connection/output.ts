@@ -13,7 +13,7 @@
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import type { ClientConnection } from './connection.ts';
-import type { PushQueue } from '#node/session/push/pushes.ts';
+import type { PushQueue } from '#node/session/push/push-queue.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, WithheldRanges } from './pending-replies.ts';
 
 /** With more than this in the shared buffer, a connection uses its own, so that it can write the largest reply. */

@@ -11,19 +11,43 @@
  */
 import { fromLatin1, latin1, passingBytes } from '#base/bytes.ts';
 import { KEY_READ } from '#node/acl/selector.ts';
+import type { User } from '#node/acl/users.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode, TrackingState } from '#node/commands/connection/tracking-mode.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { ownNameOf } from '#node/keyspace/databases.ts';
 import type { ChangeListener } from '#node/keyspace/watches.ts';
+import type { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import type { SessionHost } from '#node/session/host.ts';
-import { Push } from './pushes.ts';
-import type { Session } from '#node/session/session.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Transaction } from '#node/session/transaction.ts';
+import { Push } from './push-queue.ts';
+import type { PushTarget } from './pushes.ts';
 import { TrackedKeys } from './tracked-keys.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
+
+interface TrackingHost extends Pick<ShardState, 'keyspace' | 'newestBatch' | 'waitsForCommit'> {
+  /** `writer` is the connection whose command is changing keys. */
+  readonly runner: { readonly writer: TrackingClient | null };
+  readonly sessions: ReadonlyMap<number, TrackingClient>;
+}
+
+/** A connection that tracks keys or receives invalidations. */
+interface TrackingClient extends PushTarget {
+  readonly id: number;
+  readonly protocol: 2 | 3;
+  readonly authRequired: boolean;
+  readonly user: User;
+  readonly subscribed: Subscribed;
+  readonly transaction: Transaction;
+  readonly withholding: boolean;
+  tracking: Tracking | null;
+  acceptsPush(): boolean;
+  push(push: Push): void;
+  abort(): void;
+}
 
 /** Where connections that speak RESP2 are told. */
 const CHANNEL = fromLatin1('__redis__:invalidate');
@@ -50,9 +74,9 @@ export class Tracking implements TrackingState {
 
 /** Those who are told of all keys that begin alike. */
 interface Prefix {
-  readonly followers: Set<Session>;
+  readonly followers: Set<TrackingClient>;
   /** Keys that have changed in this turn, each with who changed it last, if it was a client. */
-  readonly changed: Map<string, Session | null>;
+  readonly changed: Map<string, TrackingClient | null>;
   /** Too many keys have changed to list them: followers are sent an invalidation of all keys. */
   overflowed: boolean;
 }
@@ -62,8 +86,8 @@ const message = new ReplyWriter();
 
 export class Caches implements ChangeListener {
   readonly keys = new TrackedKeys();
-  readonly #host: SessionHost;
-  readonly #sessions = new Set<Session>();
+  readonly #host: TrackingHost;
+  readonly #sessions = new Set<TrackingClient>();
   readonly #prefixes = new Map<string, Prefix>();
   /** Some prefix has keys that have changed. */
   #anyToBroadcast = false;
@@ -72,7 +96,7 @@ export class Caches implements ChangeListener {
   /** What the newest of them waits for. */
   #broadcastAfter = WAITS_FOR_LEASE;
 
-  constructor(host: SessionHost) {
+  constructor(host: TrackingHost) {
     this.#host = host;
   }
 
@@ -86,7 +110,7 @@ export class Caches implements ChangeListener {
   }
 
   /** CLIENT TRACKING; null for OFF. */
-  track(session: Session, mode: TrackingMode | null): void {
+  track(session: TrackingClient, mode: TrackingMode | null): void {
     if (mode === null) {
       this.leave(session);
       return;
@@ -105,7 +129,7 @@ export class Caches implements ChangeListener {
   }
 
   /** The connection is told of nothing any more. */
-  leave(session: Session): void {
+  leave(session: TrackingClient): void {
     const { tracking } = session;
     if (tracking === null) return;
     session.tracking = null;
@@ -124,7 +148,7 @@ export class Caches implements ChangeListener {
    * The connection's user was replaced. If its key patterns differ, it may have cached keys whose invalidations it
    * will not get any more, so its whole cache is invalidated.
    */
-  userChanged(session: Session, tracking: Tracking): void {
+  userChanged(session: TrackingClient, tracking: Tracking): void {
     const keyPatterns = keyPatternsOf(session);
     if (keyPatterns === tracking.keyPatterns) return;
     tracking.keyPatterns = keyPatterns;
@@ -132,7 +156,7 @@ export class Caches implements ChangeListener {
   }
 
   /** A command of a connection that tracks has run. */
-  ran(session: Session, tracking: Tracking, entry: CommandEntry, args: Arguments): void {
+  ran(session: TrackingClient, tracking: Tracking, entry: CommandEntry, args: Arguments): void {
     if (entry.isReadOnly && entry.hasKeys && remembers(tracking)) {
       extractKeys(entry.spec, args, keyPositions);
       for (let k = 0; k < keyPositions.count; k++) {
@@ -251,14 +275,14 @@ export class Caches implements ChangeListener {
   }
 
   /** The batch that a push must wait for to follow every reply that the connection may cache. */
-  #afterReplies({ output }: Session): number {
+  #afterReplies({ output }: TrackingClient): number {
     const { keyspace, newestBatch, waitsForCommit } = this.#host;
     if (!waitsForCommit) return WAITS_FOR_LEASE;
     return Math.max(WAITS_FOR_LEASE, newestBatch, keyspace.awaitedBatch, output.lastIndex);
   }
 
   /** Tells a connection, or the one that is told in its place, that these keys have changed; null for all. */
-  #tell(session: Session, keys: readonly string[] | null, awaited: number): void {
+  #tell(session: TrackingClient, keys: readonly string[] | null, awaited: number): void {
     const readable = keys === null ? null : readableKeys(session, keys);
     if (readable?.length === 0) return;
     const target = this.#targetOf(session);
@@ -276,7 +300,7 @@ export class Caches implements ChangeListener {
   }
 
   /** Who is told what concerns this connection; null when nobody can be. */
-  #targetOf(session: Session): Session | null {
+  #targetOf(session: TrackingClient): TrackingClient | null {
     const { tracking } = session;
     const redirect = tracking?.mode.redirect ?? 0;
     if (tracking === null || redirect === 0) return session.protocol === 3 ? session : null;
@@ -289,12 +313,12 @@ export class Caches implements ChangeListener {
   }
 }
 
-function readsAnyKey({ authRequired, user }: Session): boolean {
+function readsAnyKey({ authRequired, user }: TrackingClient): boolean {
   return !authRequired && (user.unrestricted || user.selectors.some((one) => one.readsAnyKey));
 }
 
 /** The keys that the connection's user may read. */
-function readableKeys(session: Session, keys: readonly string[]): readonly string[] {
+function readableKeys(session: TrackingClient, keys: readonly string[]): readonly string[] {
   if (readsAnyKey(session)) return keys;
   if (session.authRequired) return [];
   return keys.filter((key) => {
@@ -303,7 +327,7 @@ function readableKeys(session: Session, keys: readonly string[]): readonly strin
   });
 }
 
-function keyPatternsOf({ authRequired, user }: Session): string {
+function keyPatternsOf({ authRequired, user }: TrackingClient): string {
   return authRequired ? '' : user.selectors.map((one) => one.describeKeys()).join(' ');
 }
 
@@ -313,7 +337,7 @@ function remembers({ mode, caching }: Tracking): boolean {
   return mode.reads === 'all' || caching === (mode.reads === 'optin');
 }
 
-function invalidationOf({ protocol }: Session, keys: readonly string[] | null): Uint8Array {
+function invalidationOf({ protocol }: TrackingClient, keys: readonly string[] | null): Uint8Array {
   message.clear();
   message.protocol = protocol;
   if (protocol === 3) {

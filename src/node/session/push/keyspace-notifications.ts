@@ -5,14 +5,20 @@
 import { fromLatin1 } from '#base/bytes.ts';
 import { DATABASE_COUNT, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
-import type { SessionHost } from '#node/session/host.ts';
 import { WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Publisher } from './publisher.ts';
+
+interface NotificationsHost extends Pick<ShardState, 'keyspace' | 'waitsForCommit'> {
+  readonly publisher: Publisher;
+  readonly runner: { readonly scripts: { readonly running: boolean } };
+}
 
 /** By database. */
 const BY_KEY = channels('keyspace');
 const BY_EVENT = channels('keyevent');
 
-export function publishKeyEvents(host: SessionHost): void {
+export function publishKeyEvents(host: NotificationsHost): void {
   const { keyspace, publisher, runner } = host;
   const { events } = keyspace;
   const { subscriptions } = publisher;

@@ -5,8 +5,20 @@
 import { ByteWriter, fromLatin1, utf8 } from '#base/bytes.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
-import type { SessionHost } from '#node/session/host.ts';
-import type { Session } from '#node/session/session.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Push } from './push-queue.ts';
+import type { Pushes } from './pushes.ts';
+
+interface MonitorsHost extends Pick<ShardState, 'clock' | 'limits'> {
+  readonly pushes: Pushes;
+}
+
+/** A connection that monitors commands, or whose command is shown. */
+interface MonitorClient {
+  readonly database: number;
+  readonly remoteAddress: string;
+  push(push: Push): void;
+}
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -20,30 +32,30 @@ const ESCAPED = Array.from({ length: 256 }, (_, byte) => fromLatin1(escaped(byte
 export class Monitors {
   /** Somebody monitors. */
   any = false;
-  readonly #host: SessionHost;
-  readonly #sessions = new Set<Session>();
+  readonly #host: MonitorsHost;
+  readonly #sessions = new Set<MonitorClient>();
 
-  constructor(host: SessionHost) {
+  constructor(host: MonitorsHost) {
     this.#host = host;
   }
 
-  add(session: Session): void {
+  add(session: MonitorClient): void {
     this.#sessions.add(session);
     this.any = true;
   }
 
-  delete(session: Session): void {
+  delete(session: MonitorClient): void {
     this.#sessions.delete(session);
     this.any = this.#sessions.size > 0;
   }
 
-  has(session: Session): boolean {
+  has(session: MonitorClient): boolean {
     return this.#sessions.has(session);
   }
 
   /** The command that runs, of this connection or of its script, is over; or a script begins. */
   show(
-    { database, remoteAddress }: Session,
+    { database, remoteAddress }: MonitorClient,
     { isMonitored, spec }: CommandEntry,
     args: Arguments,
     ofScript: boolean,

@@ -5,14 +5,23 @@
 import { latin1 } from '#base/bytes.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { Subscriptions, type Topic } from '#node/pubsub/subscriptions.ts';
-import type { ClientState } from '#node/session/connection/client-state.ts';
-import type { Push, Pushes } from './pushes.ts';
+import type { Subscriber } from '#node/pubsub/subscriptions.ts';
+import type { Push } from './push-queue.ts';
+import type { Pushes } from './pushes.ts';
+
+/** A subscribed connection. */
+export interface Listener extends Subscriber {
+  readonly protocol: 2 | 3;
+  acceptsPush(): boolean;
+  push(push: Push): void;
+  dropShardChannel(name: Uint8Array): void;
+}
 
 /** Tells other members of a message: all, or those of this shard. The push waits as the ones to subscribers here. */
 export type Relay = (channel: Uint8Array, payload: Uint8Array, ofShard: boolean) => void;
 
 export class Publisher {
-  readonly subscriptions = new Subscriptions<ClientState>();
+  readonly subscriptions = new Subscriptions<Listener>();
   readonly #pushes: Pushes;
   readonly #relay: Relay;
   readonly #mostBytes: number;
@@ -68,7 +77,7 @@ export class Publisher {
   }
 
   #give(
-    { subscribers }: Topic<ClientState>,
+    { subscribers }: Topic<Listener>,
     encode: (protocol: 2 | 3) => Uint8Array,
     awaited: number | undefined,
   ): number {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { Push } from './pushes.ts';
+import { Push } from './push-queue.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 

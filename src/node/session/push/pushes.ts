@@ -14,128 +14,27 @@
 import type { Clock } from '#base/clock.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import { type ClientMemory, UNCOUNTED_BYTES } from '#node/session/connection/client-memory.ts';
-import type { Session } from '#node/session/session.ts';
+import type { MemoryShare } from '#node/session/connection/client-memory.ts';
+import type { ClientConnection } from '#node/session/connection/connection.ts';
+import type { Output } from '#node/session/connection/output.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import { Push, type PushLimits, PUSH_OBJECT_BYTES, PushQueue } from './push-queue.ts';
 
-/** Redis' `client-output-buffer-limit` of class `pubsub`: what a connection may have waiting. */
-export interface PushLimits {
-  /** Above this it is cut off at once. */
-  readonly hardBytes: number;
-  /** Above this it is cut off after {@link softMs}. */
-  readonly softBytes: number;
-  readonly softMs: number;
+/** A connection that receives pushes. */
+export interface PushTarget {
+  readonly connection: ClientConnection;
+  readonly output: Output;
+  readonly memory: MemoryShare;
+  readonly ended: boolean;
+  pushes: PushQueue | null;
+  cutOff(): void;
 }
 
-const MIB = 1024 * 1024;
-export const PUSH_LIMITS: PushLimits = {
-  hardBytes: 32 * MIB,
-  softBytes: 8 * MIB,
-  softMs: 60_000,
-};
-
-/** What a push beyond its bytes takes in each queue. */
-const OVERHEAD_BYTES = 16;
-/** Heap memory of a push and its byte array, without the bytes. */
-const PUSH_OBJECT_BYTES = 512;
 /** So many bytes of small pushes are sent as one. */
 const JOINED_BYTES = 64 * 1024;
-/** Pushes that have left are cut off the array when there are so many. */
-const MOST_PASSED = 1024;
 /** The push waits for what the running unit has read or changed, which is known at its end. */
 const UNDECIDED = Number.POSITIVE_INFINITY;
-
-/** One push, for any number of connections that speak the same protocol. */
-export class Push {
-  /** RESP; not to be changed. */
-  readonly bytes: Uint8Array;
-  /** The batch that it waits for, or one of the two of connection/pending-replies.ts. */
-  awaited: number;
-  /** What it tells of was taken back: it leaves no more. */
-  isVoid = false;
-  /** The first queue that got it. Its bytes are shared, so they count as memory of this queue only. */
-  owner: PushQueue | null = null;
-
-  constructor(bytes: Uint8Array, awaited: number) {
-    this.bytes = bytes;
-    this.awaited = awaited;
-  }
-}
-
-/** The pushes of one connection, or for another member, that have not left. */
-export class PushQueue {
-  /** Bytes of them. */
-  bytes = 0;
-  /** The memory that is attributed to this queue, in bytes; see {@link Push.owner}. */
-  ownBytes = 0;
-  /** They leave after what waits for this: the reply that turned them on. */
-  after = LEAVES_AT_ONCE;
-  /** Monotonic time since which the backlog is above the soft limit; 0: it is not. */
-  aboveSinceMs = 0;
-  /** Too much was waiting, and is gone: the connection is to be cut off. */
-  overflowed = false;
-  /** The host's note: it looks after this queue. */
-  awaited = false;
-  readonly #pushes: Push[] = [];
-  #first = 0;
-
-  get empty(): boolean {
-    return this.#first === this.#pushes.length;
-  }
-
-  add(push: Push): void {
-    this.#pushes.push(push);
-    this.bytes += push.bytes.length + OVERHEAD_BYTES;
-    push.owner ??= this;
-    this.ownBytes += this.#ownBytesOf(push);
-  }
-
-  #ownBytesOf({ bytes, owner }: Push): number {
-    return owner === this ? bytes.length + PUSH_OBJECT_BYTES : OVERHEAD_BYTES;
-  }
-
-  /** Drops all pushes. Their memory stays counted, because the running unit may still refer to them. */
-  overflow(): void {
-    const { ownBytes } = this;
-    this.clear();
-    this.ownBytes = ownBytes;
-    this.overflowed = true;
-  }
-
-  /** Takes the first push if it waits for at most `index`. */
-  take(index: number): Push | null {
-    let push = this.#takeFirst(index);
-    while (push?.isVoid === true) push = this.#takeFirst(index);
-    return push;
-  }
-
-  #takeFirst(index: number): Push | null {
-    if (this.#first === this.#pushes.length || index < this.after) return null;
-    const push = this.#pushes[this.#first];
-    if (push.awaited > index) return null;
-    this.bytes -= push.bytes.length + OVERHEAD_BYTES;
-    this.ownBytes -= this.#ownBytesOf(push);
-    this.#first++;
-    if (this.#pushes.length === 1) {
-      // most often; the array keeps its room
-      this.#pushes.pop();
-      this.#first = 0;
-    } else if (this.#first === this.#pushes.length) {
-      this.clear();
-    } else if (this.#first >= MOST_PASSED && this.#first * 2 > this.#pushes.length) {
-      this.#pushes.splice(0, this.#first);
-      this.#first = 0;
-    }
-    return push;
-  }
-
-  clear(): void {
-    this.#pushes.length = 0;
-    this.#first = 0;
-    this.bytes = 0;
-    this.ownBytes = 0;
-  }
-}
 
 /** What {@link Pushes} needs of its host. */
 export interface PushHost {
@@ -153,9 +52,9 @@ export class Pushes {
   madeBytes = 0;
   readonly #host: PushHost;
   /** Their queues are not empty, or overflowed. */
-  #waiting: Session[] = [];
+  #waiting: PushTarget[] = [];
   /** Those above their soft limit. */
-  readonly #above = new Set<Session>();
+  readonly #above = new Set<PushTarget>();
   #undecided: Push[] = [];
   /** Something was added since the last release. */
   #news = false;
@@ -220,7 +119,7 @@ export class Pushes {
    * Can the connection get another push? Ask before encoding one. If client memory is full, the connection would miss
    * the push, so it is cut off.
    */
-  accepts(session: Session): boolean {
+  accepts(session: PushTarget): boolean {
     const queue = (session.pushes ??= new PushQueue());
     if (queue.overflowed || session.ended) return false;
     if (!this.#host.clientMemory.isFull) return true;
@@ -229,7 +128,7 @@ export class Pushes {
   }
 
   /** Gives a connection a push; {@link release} sends it. */
-  add(session: Session, push: Push): void {
+  add(session: PushTarget, push: Push): void {
     if (!this.accepts(session) || session.pushes === null) return;
     const queue = session.pushes;
     queue.add(push);
@@ -290,7 +189,7 @@ export class Pushes {
     this.#waiting = this.#waiting.filter(({ pushes }) => pushes?.awaited);
   }
 
-  #send(session: Session, queue: PushQueue, index: number): void {
+  #send(session: PushTarget, queue: PushQueue, index: number): void {
     if (queue.overflowed) {
       this.#cut(session);
       return;
@@ -325,14 +224,14 @@ export class Pushes {
     if (queue.overflowed) this.#cut(session);
   }
 
-  #sendJoined({ connection }: Session): void {
+  #sendJoined({ connection }: PushTarget): void {
     const joined = this.#joined;
     connection.send(joined.bytes, 0, joined.length);
     this.#host.statistics.countOutput(joined.length);
     joined.clear();
   }
 
-  #judge(session: Session, queue: PushQueue): void {
+  #judge(session: PushTarget, queue: PushQueue): void {
     const { hardBytes, softBytes } = this.#host.limits.pushes;
     const bytes = backlog(session, queue);
     if (hardBytes > 0 && bytes > hardBytes) {
@@ -344,7 +243,7 @@ export class Pushes {
   }
 
   /** The connection is cut off at the next release, because the caller may be iterating over connections. */
-  #overflow(session: Session, queue: PushQueue): void {
+  #overflow(session: PushTarget, queue: PushQueue): void {
     queue.overflow();
     this.#news = true;
     if (queue.awaited) return;
@@ -352,7 +251,7 @@ export class Pushes {
     this.#waiting.push(session);
   }
 
-  #cut(session: Session): void {
+  #cut(session: PushTarget): void {
     if (session.ended) return;
     this.cutOff++;
     session.cutOff();
@@ -360,6 +259,6 @@ export class Pushes {
 }
 
 /** What has not been taken of a connection's pushes, and of its replies by the kernel. */
-function backlog({ connection }: Session, { bytes }: PushQueue): number {
+function backlog({ connection }: PushTarget, { bytes }: PushQueue): number {
   return bytes + connection.bufferedBytes;
 }

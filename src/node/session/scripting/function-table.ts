@@ -25,9 +25,11 @@ import {
 } from '#node/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-import type { SessionHost } from '#node/session/host.ts';
+import type { ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { ScriptCall, ScriptMemory } from './script-runner.ts';
+
+type FunctionsHost = Pick<ShardState, 'clock' | 'keyspace' | 'lua'>;
 
 /** A library that is new may run for so long while it is loaded, as in Redis. */
 const LOADING_MS = 500;
@@ -40,7 +42,7 @@ interface Loaded extends LoadedLibrary, ScriptMemory {
 }
 
 export class FunctionTable implements FunctionsPort {
-  readonly #host: SessionHost;
+  readonly #host: FunctionsHost;
   readonly #runner: Runner;
   #engine: LuaEngine | null = null;
   /** What `#loaded` and `#functions` are of. */
@@ -50,7 +52,7 @@ export class FunctionTable implements FunctionsPort {
   /** By their names in lower case. */
   #functions = new Map<string, ScriptCall>();
 
-  constructor(host: SessionHost, runner: Runner) {
+  constructor(host: FunctionsHost, runner: Runner) {
     this.#host = host;
     this.#runner = runner;
   }

@@ -10,7 +10,9 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
-import type { SessionHost } from '#node/session/host.ts';
+import type { ShardState } from '#node/session/host.ts';
+
+type BudgetHost = Pick<ShardState, 'clock' | 'keyspace' | 'limits' | 'node'>;
 
 /** A script runs this long before it is paused. */
 const SLICE_MS = 25;
@@ -28,7 +30,7 @@ export class ScriptBudget {
   timeIsUp = false;
   /** Monotonic time of the script's first check; 0 before it. Most scripts end without reading the clock. */
   startedMs = 0;
-  readonly #host: SessionHost;
+  readonly #host: BudgetHost;
   /** Monotonic time of the first check of any script since the last tick; 0 before it. */
   #heldSinceMs = 0;
   #sliceEndsMs = 0;
@@ -39,7 +41,7 @@ export class ScriptBudget {
   /** Memory of the script's pushes and hazards. */
   #extraBytes = 0;
 
-  constructor(host: SessionHost) {
+  constructor(host: BudgetHost) {
     this.#host = host;
   }
 

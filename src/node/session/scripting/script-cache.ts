@@ -8,11 +8,13 @@ import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
-import type { SessionHost } from '#node/session/host.ts';
+import type { ShardState } from '#node/session/host.ts';
 import { RecentScripts } from './recent-scripts.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { ScriptCall } from './script-runner.ts';
 import { type Declared, declaredBy } from './shebang.ts';
+
+type CacheHost = Pick<ShardState, 'limits' | 'lua'>;
 
 /** Of the scripts that only EVAL brought so many are kept, as in Redis 7.4, and of all so many. */
 const MOST_PASSING = 500;
@@ -32,7 +34,7 @@ interface Script extends Declared {
 export class ScriptCache implements ScriptsPort {
   /** Total size of the scripts' texts. It has the same limit as the interpreter's memory. */
   textBytes = 0;
-  readonly #host: SessionHost;
+  readonly #host: CacheHost;
   readonly #runner: Runner;
   readonly #scripts = new Map<string, Script>();
   /** What EVAL and EVALSHA have run lately. */
@@ -42,7 +44,7 @@ export class ScriptCache implements ScriptsPort {
   #uses = 0;
   #passing = 0;
 
-  constructor(host: SessionHost, runner: Runner) {
+  constructor(host: CacheHost, runner: Runner) {
     this.#host = host;
     this.#runner = runner;
   }

@@ -23,16 +23,44 @@ import {
   CROSS_SLOT,
   errorCode,
   growsLongKey,
-  keyBytesInEffects,
   namesKeptKey,
   NO_SLOT,
   slotOf,
 } from '#node/session/checks.ts';
-import type { SessionHost, SessionLimits } from '#node/session/host.ts';
+import type { Router, SessionLimits, ShardState } from '#node/session/host.ts';
+import type { Pushes } from '#node/session/push/pushes.ts';
 import { whyDenied } from '#node/session/rejections.ts';
-import type { Runner } from '#node/session/runner.ts';
+import { keyBytesInEffects } from '#node/session/transaction.ts';
 import { ScriptBudget } from './script-budget.ts';
 import type { Session } from '#node/session/session.ts';
+
+export interface ScriptHost
+  extends Pick<
+      ShardState,
+      | 'clock'
+      | 'clusterMode'
+      | 'diskFull'
+      | 'formatLevel'
+      | 'keyspace'
+      | 'limits'
+      | 'lua'
+      | 'node'
+      | 'outOfMemory'
+      | 'statistics'
+    >,
+    Pick<Router<Session>, 'holdsWrites' | 'owns' | 'refusalOfWrite'> {
+  readonly pushes: Pushes;
+}
+
+/** The part of the runner that executes the commands that a script calls. */
+interface CommandRunner {
+  readonly session: Session;
+  readonly args: Arguments;
+  readonly pausedArgs: Arguments;
+  readonly reply: ReplyWriter;
+  readonly seenBatch: number;
+  callWithin(entry: CommandEntry, args: Arguments, reply: ReplyWriter): void;
+}
 
 /** An interpreter may hold an eighth of `maxmemory`, which it is not a part of, within these bounds; in bytes. */
 const LEAST_LIMIT_BYTES = 8 * 1024 * 1024;
@@ -91,8 +119,8 @@ export class ScriptRunner implements LuaHost {
    */
   failedRollback: string | null = null;
   readonly #budget: ScriptBudget;
-  readonly #host: SessionHost;
-  readonly #runner: Runner;
+  readonly #host: ScriptHost;
+  readonly #runner: CommandRunner;
   readonly #args = new Arguments();
   #call: ScriptCall | null = null;
   /** The command that runs it is one of those that may not write. */
@@ -116,7 +144,7 @@ export class ScriptRunner implements LuaHost {
   /** The last error that it was answered by a command, which has been counted; without the line's end. */
   #lastError = NO_ERROR;
 
-  constructor(host: SessionHost, runner: Runner) {
+  constructor(host: ScriptHost, runner: CommandRunner) {
     this.#host = host;
     this.#runner = runner;
     this.reply = new ReplyWriter(Math.min(MOST_LIMIT_BYTES, host.limits.replyBytes));

@@ -25,15 +25,16 @@ import { Caches } from '#node/session/push/client-tracking.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import { isOfType } from '#node/session/connection/client-info.ts';
-import type { Refusal, SessionHost } from '#node/session/host.ts';
+import type { Refusal, ShardState } from '#node/session/host.ts';
 import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
 import { Publisher } from '#node/session/push/publisher.ts';
-import { Pushes, PUSH_LIMITS } from '#node/session/push/pushes.ts';
-import { Runner } from '#node/session/runner.ts';
+import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
+import { Pushes } from '#node/session/push/pushes.ts';
+import { Runner, type RunnerHost } from '#node/session/runner.ts';
 import { ScriptCache } from '#node/session/scripting/script-cache.ts';
-import { Session } from '#node/session/session.ts';
+import { Session, type SessionHost } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import { luaParts } from './lua-parts.ts';
@@ -152,10 +153,10 @@ export class TestClient {
   }
 }
 
-export class TestHost implements SessionHost {
+export class TestHost implements SessionHost, RunnerHost {
   readonly keyspace = new Keyspace({ hashSeed: [1, 2] });
   readonly sessions = new Map<number, Session>();
-  limits: SessionHost['limits'] = {
+  limits: ShardState['limits'] = {
     bulkBytes: 512 << 20,
     keyBytes: 512 << 20,
     queryBufferBytes: 1 << 20,

@@ -9,9 +9,14 @@
 import type { BlockedCommand, Copies } from '#node/commands/blocked-command.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
-import type { Refusal, SessionHost } from '#node/session/host.ts';
+import type { Refusal, ShardState } from '#node/session/host.ts';
+import type { Runner } from '#node/session/runner.ts';
 import type { Session } from '#node/session/session.ts';
 import { WaitingLine } from './wait-queue.ts';
+
+interface BlockingHost extends Pick<ShardState, 'keyspace' | 'node'> {
+  readonly runner: Pick<Runner, 'waker'>;
+}
 
 /** The number of the line for so many copies. */
 function lineOf({ replicas, locals }: Copies): number {
@@ -21,14 +26,14 @@ function lineOf({ replicas, locals }: Copies): number {
 export class BlockedSessions {
   /** A member's log, this one's too, is further on disk than it was. */
   news = false;
-  readonly #host: SessionHost;
+  readonly #host: BlockingHost;
   readonly #awaited = new Map<Session, BlockedCommand['awaits']>();
   /** By {@link lineOf}; none is empty. */
   readonly #lines = new Map<number, WaitingLine>();
   /** Those that have one. */
   readonly #byDeadline = new WaitingLine();
 
-  constructor(host: SessionHost) {
+  constructor(host: BlockingHost) {
     this.#host = host;
   }
 

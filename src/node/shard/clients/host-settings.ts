@@ -4,14 +4,30 @@ import type { ClientWatch } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
-import type { ServingHost } from './serving.ts';
+import type { ClientsState } from './clients-state.ts';
+
+type SettingsHost = Pick<
+  ClientsState,
+  | 'aclLog'
+  | 'budget'
+  | 'caches'
+  | 'clientMemory'
+  | 'keyspace'
+  | 'limits'
+  | 'maxmemoryBytes'
+  | 'publisher'
+  | 'relays'
+  | 'replies'
+  | 'settings'
+  | 'slowCommands'
+>;
 
 const MIB = 1024 * 1024;
 /** Copies of a published message that exist while it is sent to the other members of a shard. */
 const RELAY_COPIES = 8;
 
 export function followSettings(
-  host: ServingHost,
+  host: SettingsHost,
   clientWatch: ClientWatch,
   limits: MemberLimits,
 ): void {
@@ -39,7 +55,7 @@ export function followSettings(
 }
 
 /** Adapts the limits to the data that the member holds and to its free memory. Call it at each tick. */
-export function followMemory(host: ServingHost): void {
+export function followMemory(host: SettingsHost): void {
   const { budget, clientMemory, relays, replies } = host;
   clientMemory.refresh();
   replies.mostBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
@@ -51,7 +67,7 @@ export function followMemory(host: ServingHost): void {
   );
 }
 
-export function clientMemoryLimitsOf(host: ServingHost): ClientMemoryLimits {
+export function clientMemoryLimitsOf(host: SettingsHost): ClientMemoryLimits {
   return {
     clientBytes: host.budget.clientBytes,
     replyBytes: host.budget.replyBytes,

@@ -14,12 +14,15 @@ import {
 import { unsentMemory } from '#node/session/connection/connection.ts';
 import type { Refusal } from '#node/session/host.ts';
 import { continueAs, profileOf } from '#node/session/connection/profile.ts';
-import { Session } from '#node/session/session.ts';
-import type { Member } from '#node/shard/member.ts';
+import { Session, type SessionHost } from '#node/session/session.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberPorts } from '#node/shard/options.ts';
 import type { ClientConnection, ClientHandler, ForwardedClients, Way } from '#node/shard/ports.ts';
 import { PARK } from '#node/shard/slots/routes.ts';
-import type { ServingHost } from './serving.ts';
+import type { ClientsState } from './clients-state.ts';
+
+type ProxyMember = Pick<MemberState, 'raft' | 'state'>;
+type ProxyHost = SessionHost & Pick<ClientsState, 'clock' | 'electing' | 'freshReplica' | 'serve'>;
 
 /** Another attempt is made after so long. */
 const RETRY_MS = 20;
@@ -46,8 +49,8 @@ interface Attempt {
 }
 
 export class Forwards implements ForwardedClients {
-  readonly #member: Member;
-  readonly #host: ServingHost;
+  readonly #member: ProxyMember;
+  readonly #host: ProxyHost;
   readonly #ports: MemberPorts;
   /** For how long a command waits for a primary. */
   readonly #mostParkedMs: number;
@@ -62,7 +65,7 @@ export class Forwards implements ForwardedClients {
   #leaderId = '';
   #leaderSinceMs = 0;
 
-  constructor(member: Member, host: ServingHost, ports: MemberPorts, mostParkedMs: number) {
+  constructor(member: ProxyMember, host: ProxyHost, ports: MemberPorts, mostParkedMs: number) {
     this.#member = member;
     this.#host = host;
     this.#ports = ports;
@@ -74,7 +77,7 @@ export class Forwards implements ForwardedClients {
     return this.#passing.size;
   }
 
-  /** Whether the primary, which is another member, is to run this command; see {@link SessionHost.leadOn}. */
+  /** Whether the primary, which is another member, is to run this command; see `Router.leadOn`. */
   judge(session: Session, { isReadOnly }: CommandEntry): Refusal | null {
     const { state, raft } = this.#member;
     if (state === 'primary') {

@@ -7,7 +7,8 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
-import { PushQueue, type Pushes } from '#node/session/push/pushes.ts';
+import { PushQueue } from '#node/session/push/push-queue.ts';
+import type { Pushes } from '#node/session/push/pushes.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Peers } from '#node/shard/ports.ts';
 

@@ -20,7 +20,7 @@ import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Moves } from '#node/migration/migrations.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
-import type { LuaParts, Refusal, SessionHost } from '#node/session/host.ts';
+import type { LuaParts, Refusal } from '#node/session/host.ts';
 import { FunctionTable } from '#node/session/scripting/function-table.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
@@ -33,14 +33,15 @@ import { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import { Session } from '#node/session/session.ts';
 import { CommandStatistics } from '#node/session/statistics.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import { BlockedSessions } from './blocked.ts';
 import { ClientWatch } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget, settingsOf } from '#node/shard/configure.ts';
 import { Figures } from '#node/shard/info/rates.ts';
 import { LossBound } from '#node/shard/replication/loss-bound.ts';
+import type { ClientsState } from './clients-state.ts';
 import { Forwards } from './proxying.ts';
 import { clientMemoryLimitsOf, followMemory, followSettings } from './host-settings.ts';
-import type { Member } from '#node/shard/member.ts';
 import { MoveWaiters } from '#node/shard/slots/migration-waiters.ts';
 import { NodeView } from '#node/shard/info/node-view.ts';
 import type { MemberLimits, MemberOptions, MemberPorts } from '#node/shard/options.ts';
@@ -48,6 +49,7 @@ import type { Ownership } from '#node/shard/slots/ownership.ts';
 import { Pause } from './pause.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { Readers } from '#node/shard/replication/readers.ts';
+import { RateLimit } from './rate-limit.ts';
 import { Relays } from './pubsub-relay.ts';
 import { PARK, Routes } from '#node/shard/slots/routes.ts';
 import { WithheldSessions } from './pending-sessions.ts';
@@ -56,18 +58,16 @@ import { WithheldSessions } from './pending-sessions.ts';
 const KEPT_REPLY_BYTES = 1024 * 1024;
 /** With so many bytes of replies a turn ends early: they leave while the processor's cache still holds them. */
 const MANY_REPLY_BYTES = 256 * 1024;
-/** Refused web requests are told once in so long. */
-const WEB_REQUESTS_EVERY_MS = 60_000;
 
 const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNoPrimary };
 const STALE: Refusal = { kind: 'error', line: ERRORS.clusterDownStale };
 const LOSS_BOUND: Refusal = { kind: 'denied', line: ERRORS.lossBound };
 const READ_ONLY: Refusal = { kind: 'denied', line: ERRORS.readOnlyReplica };
 
-export class ServingHost implements SessionHost, Clients {
+export class ServingHost implements ClientsState, Clients {
   readonly keyspace: Keyspace;
   readonly clock: Clock;
-  limits: SessionHost['limits'];
+  limits: ClientsState['limits'];
   readonly settings: ServerSettings;
   readonly slowCommands = new SlowCommands();
   /** `maxmemory` in bytes; 0 for none. */
@@ -106,7 +106,7 @@ export class ServingHost implements SessionHost, Clients {
   readonly moveWaiters: MoveWaiters;
   readonly functions: FunctionTable;
   readonly lua: LuaParts;
-  readonly #member: Member;
+  readonly #member: MemberState;
   /** What a primary answers waits for an entry that was sent after it, whatever the clocks say. */
   readonly #readsByLog: boolean;
   readonly #limits: MemberLimits;
@@ -125,8 +125,8 @@ export class ServingHost implements SessionHost, Clients {
   #heldBack = false;
   /** When the last turn ended, this member knew of all changes of its keys. */
   #knewChanges = false;
-  /** Web requests are not told before. */
-  #quietUntilMs = 0;
+  /** Refused HTTP requests are logged once a minute at most. */
+  readonly #webRequestLog = new RateLimit(60_000);
   /** Durability async: replies to writes that are not committed may leave, as of the last release. */
   #acknowledgesAll = true;
   readonly #parked = new Set<Session>();
@@ -135,7 +135,7 @@ export class ServingHost implements SessionHost, Clients {
   /** Sessions that stopped at a limit of their own and go on in the next turn. */
   #later = new Set<Session>();
 
-  constructor(member: Member, options: MemberOptions, ports: MemberPorts) {
+  constructor(member: MemberState, options: MemberOptions, ports: MemberPorts) {
     this.#member = member;
     this.#readsByLog = options.reads === 'log';
     this.#limits = options.limits;
@@ -365,9 +365,7 @@ export class ServingHost implements SessionHost, Clients {
   }
 
   webRequestRefused(address: string): void {
-    if (this.turnMs < this.#quietUntilMs) return;
-    this.#quietUntilMs = this.turnMs + WEB_REQUESTS_EVERY_MS;
-    this.#ports.events.webRequestRefused(address);
+    if (this.#webRequestLog.allows(this.turnMs)) this.#ports.events.webRequestRefused(address);
   }
 
   ended(session: Session): void {

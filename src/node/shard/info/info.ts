@@ -2,11 +2,46 @@
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
-import type { Member } from '#node/shard/member.ts';
+import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
 
-export function infoOf(member: Member, host: ServingHost, options: MemberOptions): InfoData {
+export type InfoMember = Pick<
+  MemberState,
+  | 'applier'
+  | 'batches'
+  | 'keyspace'
+  | 'leaderContactMs'
+  | 'leaseHolds'
+  | 'raft'
+  | 'settings'
+  | 'snapshots'
+  | 'state'
+>;
+export type InfoHost = Pick<
+  ClientsState,
+  | 'aclLog'
+  | 'blocked'
+  | 'caches'
+  | 'clientMemory'
+  | 'clock'
+  | 'figures'
+  | 'forwarded'
+  | 'freshReplica'
+  | 'functions'
+  | 'limits'
+  | 'loaded'
+  | 'maxmemoryBytes'
+  | 'publisher'
+  | 'runner'
+  | 'scripts'
+  | 'sessions'
+  | 'settings'
+  | 'statistics'
+  | 'withheldBytes'
+>;
+
+export function infoOf(member: InfoMember, host: InfoHost, options: MemberOptions): InfoData {
   const { identity, limits } = options;
   const facts = options.process();
   const { keyspace } = member;
@@ -140,8 +175,8 @@ function percentilesOf(settings: ServerSettings): readonly number[] {
 }
 
 export function replicationOf(
-  member: Member,
-  host: ServingHost,
+  member: InfoMember,
+  host: InfoHost,
   { identity, map }: MemberOptions,
 ): InfoData['replication'] {
   const { raft } = member;

@@ -25,12 +25,17 @@ import type { Publisher } from '#node/session/push/publisher.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
 import type { Session } from '#node/session/session.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
-import { infoOf, replicationOf } from './info.ts';
-import type { Member } from '#node/shard/member.ts';
+import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
+import { type InfoHost, type InfoMember, infoOf, replicationOf } from './info.ts';
 import type { MemberOptions } from '#node/shard/options.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
 import { standInOf } from '#node/shard/slots/advertised-primary.ts';
-import { TestCommands } from '#node/shard/test-commands.ts';
+import { TestCommands, type TestedHost, type TestedMember } from '#node/shard/test-commands.ts';
+
+export type ViewedMember = InfoMember & TestedMember & Pick<MemberState, 'shardTimeMs' | 'users'>;
+type ViewedHost = InfoHost &
+  TestedHost &
+  Pick<ClientsState, 'electing' | 'keyspace' | 'pause' | 'slowCommands' | 'turnMs'>;
 
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
@@ -40,11 +45,11 @@ export class NodeView implements NodePort {
   readonly settings: ServerSettings;
   readonly slowCommands: SlowCommands;
   readonly tests: TestPort | null;
-  readonly #member: Member;
-  readonly #host: ServingHost;
+  readonly #member: ViewedMember;
+  readonly #host: ViewedHost;
   readonly #options: MemberOptions;
 
-  constructor(member: Member, host: ServingHost, options: MemberOptions) {
+  constructor(member: ViewedMember, host: ViewedHost, options: MemberOptions) {
     this.#member = member;
     this.#host = host;
     this.#options = options;

@@ -8,9 +8,19 @@
  */
 import type { Conflict } from '#node/keyspace/effects/conflicts.ts';
 import { ownNameStart } from '#node/keyspace/databases.ts';
+import type { ClientsState } from '#node/shard/clients/clients-state.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
-import type { Member } from '#node/shard/member.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import { PEER_FRAME_COMPARE, type Peers } from '#node/shard/ports.ts';
+
+interface ConvergingMember
+  extends Pick<
+    MemberState,
+    'applier' | 'caughtUpOnce' | 'checkpoint' | 'raft' | 'rebuilding' | 'snapshots' | 'state'
+  > {
+  readonly role: { readonly reloading: boolean; rebuild(): void };
+  readonly host: Pick<ClientsState, 'runner'>;
+}
 
 /** How often a request for a checkpoint is repeated: it does not survive a failover or a lost frame. */
 const REQUEST_EVERY_MS = 5000;
@@ -23,7 +33,7 @@ export class Convergence {
   conflicts = 0;
   /** How often the keyspace was reloaded because it differed from the primary's. */
   repairs = 0;
-  readonly #member: Member;
+  readonly #member: ConvergingMember;
   readonly #peers: Peers;
   readonly #events: MemberEvents;
   /** The entry of the last conflict that no comparison covers yet; 0 for none. */
@@ -33,7 +43,7 @@ export class Convergence {
   #nextRequestMs = 0;
   #logged = 0;
 
-  constructor(member: Member, peers: Peers, events: MemberEvents) {
+  constructor(member: ConvergingMember, peers: Peers, events: MemberEvents) {
     this.#member = member;
     this.#peers = peers;
     this.#events = events;

@@ -4,7 +4,7 @@
  * then is what the bootstrap record says; and up to which format level the content of what follows may be.
  */
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
-import type { Member } from '#node/shard/member.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import {
   encodeOwnership,
   KIND_LEVEL_2,
@@ -16,18 +16,20 @@ import {
 import type { Proposals } from './proposals.ts';
 import type { Readership } from './format-negotiation.ts';
 
+type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
+
 /** The newest first: who reads it reads the others too. */
 const LEVEL_KINDS = [KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class FormatEntries {
-  readonly #member: Member;
+  readonly #member: FormatMember;
   readonly #readership: Readership;
   readonly #proposals: Proposals;
   /** By kind: each is proposed once in a term, and then it is committed or the term is over. */
   readonly #proposedTerms = new Map<number, number>();
 
-  constructor(member: Member, readership: Readership, proposals: Proposals) {
+  constructor(member: FormatMember, readership: Readership, proposals: Proposals) {
     this.#member = member;
     this.#readership = readership;
     this.#proposals = proposals;

@@ -3,16 +3,18 @@ import { slotOfKey } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Moves } from '#node/migration/migrations.ts';
 import type { Session } from '#node/session/session.ts';
+import type { ClientsState } from '#node/shard/clients/clients-state.ts';
 import type { Routes } from './routes.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
+
+type WaitersHost = Pick<ClientsState, 'blocked' | 'owns' | 'publisher' | 'resumeLater'>;
 
 export class MoveWaiters {
-  readonly #host: ServingHost;
+  readonly #host: WaitersHost;
   readonly #moves: Moves;
   readonly #routes: Routes;
   #waiting = new Set<Session>();
 
-  constructor(host: ServingHost, moves: Moves, routes: Routes) {
+  constructor(host: WaitersHost, moves: Moves, routes: Routes) {
     this.#host = host;
     this.#moves = moves;
     this.#routes = routes;

@@ -7,11 +7,39 @@ import { encodeFrame, type MoveFrame } from '#node/migration/frames.ts';
 import type { MoveHost } from '#node/migration/host.ts';
 import { Ledger } from '#node/migration/ledger.ts';
 import { Moves, type MovesStatus } from '#node/migration/migrations.ts';
-import type { Member } from '#node/shard/member.ts';
+import type { ClientsState } from '#node/shard/clients/clients-state.ts';
+import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { KIND_MOVE, KIND_MOVE_PIECE } from '#node/shard/replication/payload.ts';
 import { PEER_FRAME_MOVE, type Peers } from '#node/shard/ports.ts';
 import type { Proposals } from '#node/shard/replication/proposals.ts';
+
+interface MigratingMember
+  extends Pick<
+    MemberState,
+    | 'applier'
+    | 'batches'
+    | 'checkpointIsDue'
+    | 'closeBatch'
+    | 'formatLevel'
+    | 'keyspace'
+    | 'leaseHolds'
+    | 'ownership'
+    | 'raft'
+    | 'serves'
+    | 'shardTimeMs'
+  > {
+  readonly host: Pick<
+    ClientsState,
+    | 'beginUnit'
+    | 'diskFull'
+    | 'endUnit'
+    | 'maxmemoryBytes'
+    | 'moveWaiters'
+    | 'newestBatch'
+    | 'runner'
+  >;
+}
 
 export type { MovesStatus } from '#node/migration/migrations.ts';
 
@@ -25,14 +53,14 @@ export class SlotMoves implements MoveHost {
   readonly keys: Keyspace;
   readonly moves: Moves;
   readonly wake: () => void;
-  readonly #member: Member;
+  readonly #member: MigratingMember;
   readonly #map: SlotMap;
   readonly #peers: Peers;
   readonly #proposals: Proposals;
   readonly #monotonicMs: () => number;
 
   constructor(
-    member: Member,
+    member: MigratingMember,
     { identity, map, ownership }: MemberOptions,
     ports: MemberPorts,
     proposals: Proposals,

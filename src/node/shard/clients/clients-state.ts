@@ -1,0 +1,50 @@
+/** The client-serving side of a member (`serving.ts`), as other parts of the shard see it. Each part picks what it uses. */
+import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
+import type { ServerSettings } from '#node/commands/server/settings.ts';
+import type { MemoryBudget } from '#node/config/budget.ts';
+import type { Router, Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
+import type { Caches } from '#node/session/push/client-tracking.ts';
+import type { Publisher } from '#node/session/push/publisher.ts';
+import type { Runner } from '#node/session/runner.ts';
+import type { FunctionTable } from '#node/session/scripting/function-table.ts';
+import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
+import type { Session } from '#node/session/session.ts';
+import type { Figures } from '#node/shard/info/rates.ts';
+import type { ClientHandler } from '#node/shard/ports.ts';
+import type { Readers } from '#node/shard/replication/readers.ts';
+import type { BlockedSessions } from './blocked.ts';
+import type { Pause } from './pause.ts';
+import type { Relays } from './pubsub-relay.ts';
+
+export interface ClientsState
+  extends ShardState,
+    Router<Session>,
+    Scheduler<Session>,
+    UnitBoundaries {
+  limits: ShardState['limits'];
+  budget: MemoryBudget;
+  maxmemoryBytes: number;
+  readonly settings: ServerSettings;
+  readonly sessions: ReadonlyMap<number, Session>;
+  readonly runner: Runner;
+  readonly scripts: ScriptCache;
+  readonly functions: FunctionTable;
+  readonly publisher: Publisher;
+  readonly relays: Relays;
+  readonly caches: Caches;
+  readonly blocked: BlockedSessions;
+  readonly pause: Pause;
+  readonly readers: Readers;
+  readonly slowCommands: SlowCommands;
+  readonly figures: Figures;
+  readonly forwarded: { readonly count: number };
+  readonly moveWaiters: { letGo(): void; sendOn(first: number, last: number): void };
+  readonly withheldReplies: number;
+  readonly withheldBytes: number;
+  readonly othersHaveRoom: boolean;
+  readonly freshReplica: boolean;
+  readonly electing: boolean;
+  serve(session: Session): ClientHandler;
+  steppedDown(): void;
+  settingsChanged(): void;
+}

@@ -1,0 +1,15 @@
+/** Allows an action, such as a log line that clients can cause, once per interval. */
+export class RateLimit {
+  readonly #intervalMs: number;
+  #nextMs = 0;
+
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs;
+  }
+
+  allows(nowMs: number): boolean {
+    if (nowMs < this.#nextMs) return false;
+    this.#nextMs = nowMs + this.#intervalMs;
+    return true;
+  }
+}

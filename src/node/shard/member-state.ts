@@ -1,0 +1,50 @@
+/** A member as its own parts see it. Each part picks what it uses; `member.ts` implements and documents it. */
+import type { UserTable } from '#node/acl/users.ts';
+import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Ledger } from '#node/migration/ledger.ts';
+import type { Moves } from '#node/migration/migrations.ts';
+import type { Raft } from '#node/raft/raft.ts';
+import type { ServingState } from './options.ts';
+import type { Batches } from './replication/batches.ts';
+import type { EntryApplier } from './replication/entry-applier.ts';
+import type { Settings } from './replication/payload.ts';
+import type { Ownership } from './slots/ownership.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
+
+export interface MemberState {
+  readonly raft: Raft;
+  readonly batches: Batches;
+  readonly applier: EntryApplier;
+  readonly keyspace: Keyspace;
+  readonly snapshots: Snapshots;
+  readonly ownership: Ownership;
+  readonly users: UserTable;
+  readonly settings: Settings | null;
+  readonly role: {
+    readonly reloading: boolean;
+    discardKeyspace(): void;
+    leaderlessMs(nowMs: number): number;
+  };
+  readonly slotMoves: { readonly moves: Moves; readonly ledger: Ledger };
+  readonly state: ServingState;
+  readonly serves: boolean;
+  readonly ahead: boolean;
+  readonly parking: boolean;
+  readonly rebuilding: boolean;
+  readonly tidies: boolean;
+  readonly caughtUpOnce: boolean;
+  readonly checkpointIsDue: boolean;
+  readonly leaderContactMs: number;
+  readonly inFlightBytes: number;
+  formatLevel: number;
+  activeExpire: boolean;
+  turn(): void;
+  closeBatch(): boolean;
+  closeLargeBatch(): void;
+  checkpoint(): number | null;
+  reload(): number;
+  leaseHolds(): boolean;
+  shardTimeMs(): number;
+  deletesByItself(nowMs: number): boolean;
+  expiresInMs(nowMs: number): number;
+}
