@@ -74,6 +74,8 @@ export class TrackedKeys {
 
   clear(): void {
     this.#readers.clear();
+    // An iterator keeps the old table, with all its keys, until it is advanced.
+    this.#round = this.#readers.keys();
     this.bytes = 0;
   }
 }
