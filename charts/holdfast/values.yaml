@@ -1,110 +1,153 @@
-# The image of the operator, which is also that of new clusters; others follow in their maintenance windows.
+# The image of the operator. New clusters use it too, and existing clusters upgrade to it in their maintenance windows.
 image:
+  # The image repository.
   repository: holdfast
-  # Empty: the chart's appVersion.
+  # The image tag. If empty, the chart's appVersion is used.
   tag: ""
+  # The pull policy for the operator's image: Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-# Secrets for pulling the image, such as [{name: registry}]. Members have their own: spec.imagePullSecrets.
+# Secrets for pulling the operator's image, such as [{name: registry}]. Members use spec.imagePullSecrets instead.
 imagePullSecrets: []
 
-# One replica leads, the others stand by.
+# The number of operator replicas. One is the leader, and the others are on standby.
 replicas: 2
 
-# Namespaces whose clusters are looked after. Empty: all, with a ClusterRole instead of Roles.
+# The namespaces in which the operator manages clusters. If empty, it manages all namespaces and gets a ClusterRole
+# instead of Roles.
 watchNamespaces: []
 
-# DNS domain of the Kubernetes cluster.
+# The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
+# The operator's log level: debug, info, warn or error.
 logLevel: info
 
+# Settings for the CustomResourceDefinitions.
 crds:
-  # CRDs stay when the chart is uninstalled: deleting them would delete every database. The next release that is installed
-  # or upgraded with `create` takes them over, by a Job.
+  # Whether to install and upgrade the CRDs. They are kept when the chart is uninstalled, because deleting them would
+  # delete every database. The next release with this setting adopts them with a Job.
   create: true
 
-# What spec.nodeType may name: resources of data members.
+# The values that spec.nodeType accepts, with the CPU and memory of a data member for each.
 nodeTypes:
+  # A data member with 250m of CPU and 1400 MiB of memory.
   db.t4g.small: {cpu: 250m, memory: 1400Mi}
+  # A data member with 500m of CPU and 3160 MiB of memory.
   db.t4g.medium: {cpu: 500m, memory: 3160Mi}
+  # A data member with 2 CPUs and 13 GiB of memory.
   db.r6g.large: {cpu: "2", memory: 13Gi}
+  # A data member with 4 CPUs and 26 GiB of memory.
   db.r6g.xlarge: {cpu: "4", memory: 26Gi}
+  # A data member with 8 CPUs and 52 GiB of memory.
   db.r6g.2xlarge: {cpu: "8", memory: 52Gi}
+  # A data member with 2 CPUs and 13 GiB of memory.
   db.r7g.large: {cpu: "2", memory: 13Gi}
+  # A data member with 4 CPUs and 26 GiB of memory.
   db.r7g.xlarge: {cpu: "4", memory: 26Gi}
+  # A data member with 8 CPUs and 52 GiB of memory.
   db.r7g.2xlarge: {cpu: "8", memory: 52Gi}
 
+# The resources of the operator's container.
 resources:
+  # The CPU and memory requests of the operator.
   requests: {cpu: 100m, memory: 256Mi}
+  # The resource limits of the operator.
   limits: {memory: 256Mi}
 
-# What the operator and all members run as: a number for user and group, or none, so that Kubernetes gives each
-# namespace its own as OpenShift does (SCC restricted-v2). auto: none on OpenShift, else 1000. Members take a change
-# at their next restart, and keep their data.
+# The user and group ID of the operator and all members: a number, none or auto. With none, the platform assigns an ID
+# to each namespace, as OpenShift does (SCC restricted-v2). auto means none on OpenShift and 1000 elsewhere. Members
+# apply a change at their next restart and keep their data.
 runAsUser: auto
 
-# A member whose volume was on a node's own disk gets a new one when that node has been gone from Kubernetes for so long.
+# The number of seconds that a node must be absent from Kubernetes before a member with a local volume on that node gets
+# a new volume.
 goneNodeSeconds: 1800
 
-# Where the backups of clusters lie that name no place; as spec.backups, such as {s3: {bucket: backups}}. Secrets, claims
-# and ServiceAccounts are looked for in the namespace of each cluster.
+# The default backup location for clusters that set none, in the format of spec.backups, such as
+# {s3: {bucket: backups}}. Secrets, claims and ServiceAccounts are looked up in the namespace of each cluster.
 backups: {}
 
+# The PriorityClass of the operator's pods.
 priorityClassName: ""
+# The node selector of the operator's pods and the chart's Jobs.
 nodeSelector: {}
+# The tolerations of the operator's pods and the chart's Jobs.
 tolerations: []
-# Empty: replicas prefer different nodes.
+# The affinity of the operator's pods. If empty, the replicas prefer different nodes.
 affinity: {}
+# Additional labels for the operator's pods.
 podLabels: {}
+# Annotations for the operator's pods.
 podAnnotations: {}
 
+# The operator's ServiceAccount.
 serviceAccount:
+  # Whether to create the ServiceAccount.
   create: true
-  # Empty: the name of the release.
+  # The name of the ServiceAccount. If empty, it is the release name, or "default" if create is false.
   name: ""
+  # Annotations for the ServiceAccount.
   annotations: {}
 
+# The operator's RBAC objects.
 rbac:
+  # Whether to create the operator's roles and role bindings.
   create: true
-  # Lets the built-in roles view, edit and admin see and change the kinds of Holdfast.
+  # Whether the built-in roles get access to Holdfast resources: view can read them, and edit and admin can change them.
   aggregate: true
 
+# The ValidatingAdmissionPolicies that enforce spec.deletionProtection.
 admissionPolicy:
-  # The ValidatingAdmissionPolicies that enforce spec.deletionProtection. They are cluster-wide objects, so auto installs
-  # them only if rbac.create is true and Kubernetes has the API. Without them, protected clusters report ProtectionIncomplete.
+  # Whether to install the policies: true, false or auto. They are cluster-wide objects, so auto installs them only if
+  # rbac.create is true and Kubernetes has the API. Without them, protected clusters report ProtectionIncomplete.
   create: auto
 
+# Monitoring with Prometheus and Grafana.
 metrics:
+  # The Service for the operator's metrics.
   service:
+    # Whether to create the Service.
     create: true
+    # Annotations for the Service.
     annotations: {}
-  # For the Prometheus operator: the operator's own metrics.
+  # The ServiceMonitor that scrapes the operator. It requires the Prometheus Operator.
   serviceMonitor:
+    # Whether to create the ServiceMonitor.
     create: false
+    # The scrape interval for the operator.
     interval: 30s
+    # Additional labels for the ServiceMonitor, such as those that your Prometheus selects.
     labels: {}
-  # For the Prometheus operator: the metrics of all members.
+  # The PodMonitor that scrapes all members. It requires the Prometheus Operator.
   podMonitor:
+    # Whether to create the PodMonitor.
     create: false
+    # The scrape interval for members.
     interval: 15s
+    # Additional labels for the PodMonitor, such as those that your Prometheus selects.
     labels: {}
-  # For the Prometheus operator: alerts over these metrics. docs/ALERTS.md says what to do about each.
+  # The PrometheusRule with the alerts. It requires the Prometheus Operator. docs/ALERTS.md has a runbook for each alert.
   prometheusRule:
+    # Whether to create the PrometheusRule.
     create: false
+    # Additional labels for the PrometheusRule, such as those that your Prometheus selects.
     labels: {}
-    # An address at which you keep a copy of that page: each alert then links to its chapter.
+    # The URL of your copy of the runbook page. If set, each alert links to its section there.
     runbookUrl: ""
-  # For Grafana: dashboards of all clusters, of one cluster and of the operator, as ConfigMaps. These labels and annotations
-  # are those that the sidecar of kube-prometheus-stack looks for.
+  # ConfigMaps with the Grafana dashboards for all clusters, one cluster and the operator.
   dashboards:
+    # Whether to create the ConfigMaps.
     create: false
+    # Labels for the ConfigMaps. The Grafana sidecar of kube-prometheus-stack selects the default label.
     labels: {grafana_dashboard: "1"}
+    # Annotations for the ConfigMaps. The default names the folder for the Grafana sidecar of kube-prometheus-stack.
     annotations: {grafana_folder: Holdfast}
 
-# What `helm test` writes to and reads from.
+# Settings for `helm test`, which writes and reads one key.
 test:
-  # An existing cluster that admits everybody (open-access). Empty: a small one is made and removed again.
+  # The name of an existing open-access cluster to test. If empty, the test creates a small cluster and deletes it.
   cluster: ""
-  # Its namespace. Empty: the first of watchNamespaces, else that of the release.
+  # The namespace of the test cluster. If empty, it is the first of watchNamespaces, or else the release namespace.
   namespace: ""
+  # The number of seconds after which the test stops retrying and fails.
   timeoutSeconds: 240
