@@ -40,7 +40,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: The users that a cluster admits.
+          description: The list of users that can connect to a cluster.
           required:
             - spec
           properties:
@@ -51,11 +51,11 @@ spec:
             metadata:
               type: object
             spec:
-              description: Who is admitted.
+              description: The desired state of the ACL.
               type: object
               properties:
                 userNames:
-                  description: The users admitted; nobody when empty. The user default is off unless a User of that name exists.
+                  description: Names of the Users that can connect. If the list is empty, no client can authenticate. The default user is disabled unless a User named default exists.
                   type: array
                   maxItems: 100
                   x-kubernetes-list-type: set
@@ -66,16 +66,16 @@ spec:
                     maxLength: 40
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
             status:
-              description: What has become of the ACL.
+              description: The observed state of the ACL.
               type: object
               properties:
                 observedGeneration:
-                  description: The generation of the spec that the status is about.
+                  description: The spec generation that this status is based on.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
-                  description: For display; the conditions decide.
+                  description: A summary for display. Use the conditions in automation.
                   type: string
                   enum:
                     - active
@@ -83,7 +83,7 @@ spec:
                     - deleting
                     - failed
                 userNames:
-                  description: The users admitted.
+                  description: The users in the ACL.
                   type: array
                   maxItems: 100
                   x-kubernetes-list-type: set
@@ -105,11 +105,11 @@ spec:
                     maxLength: 40
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 pendingChanges:
-                  description: Changes that not every member has yet.
+                  description: Changes that are not yet applied on every member.
                   type: object
                   properties:
                     userNamesToAdd:
-                      description: Users about to be admitted.
+                      description: Users that are being added.
                       type: array
                       maxItems: 100
                       x-kubernetes-list-type: set
@@ -120,7 +120,7 @@ spec:
                         maxLength: 40
                         pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     userNamesToRemove:
-                      description: Users about to be refused.
+                      description: Users that are being removed.
                       type: array
                       maxItems: 100
                       x-kubernetes-list-type: set
@@ -131,11 +131,11 @@ spec:
                         maxLength: 40
                         pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 display:
-                  description: "The lists as text: columns of `kubectl get` show lists as JSON."
+                  description: The lists as text, for the columns of `kubectl get`.
                   type: object
                   properties:
                     users:
-                      description: The users admitted.
+                      description: The users in the ACL.
                       type: string
                       maxLength: 1024
                     clusters:
@@ -143,7 +143,7 @@ spec:
                       type: string
                       maxLength: 1024
                 conditions:
-                  description: The state of the object, one aspect each.
+                  description: The current conditions of the object.
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
@@ -160,36 +160,36 @@ spec:
                       - message
                     properties:
                       type:
-                        description: What it is about.
+                        description: The type of the condition.
                         type: string
                         maxLength: 64
                       status:
-                        description: Does it hold?
+                        description: Whether the condition is true.
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       observedGeneration:
-                        description: The generation of the spec that it was judged by.
+                        description: The spec generation that the condition is based on.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: The time when the status last changed.
                         type: string
                         maxLength: 64
                         format: date-time
                       reason:
-                        description: Why, as a word for programs.
+                        description: A machine-readable reason for the status.
                         type: string
                         maxLength: 128
                       message:
-                        description: Why, as a sentence for people.
+                        description: A human-readable explanation of the status.
                         type: string
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$') && !self.metadata.name.contains('--')
-              message: the name must be 1 to 40 characters, lower-case letters, digits and single hyphens, begin with a letter and end with a letter or digit
+              message: the name must be 1 to 40 lower-case letters, digits and single hyphens, start with a letter and end with a letter or digit
             - rule: self.metadata.name != 'open-access'
               message: open-access is built in and cannot be defined

@@ -13,7 +13,7 @@ groups:
           severity: critical
         annotations:
           summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} has no primary
-          description: "Reads and writes of its keys fail. The shard chooses a primary by itself as soon as a majority of its members run. See which ones do not: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
+          description: "Reads and writes on this shard fail. It elects a primary automatically when a majority of its members are running. Find the members that are down: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastnoprimary
       - alert: HoldfastMajorityAtRisk
         expr: |-
@@ -23,8 +23,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} stops when it loses one more member
-          description: "{{ $value }} members are left, just the majority that writes need. Clients feel nothing yet. See which one is missing, and why: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
+          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} cannot tolerate another member failure
+          description: "Only {{ $value }} members are reachable, the minimum that writes need. Clients are not affected yet. Find the missing member: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastmajorityatrisk
       - alert: HoldfastWritesRefused
         expr: sum by (cluster, namespace, memorycluster, shard, code) (rate(holdfast_errors_total{code=~"OOM|NOREPLICAS"}[2m])) > 0
@@ -32,8 +32,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} refuses writes
-          description: "Clients get {{ $labels.code }}, while reads and deletes go on. OOM: the memory is full (holdfast_database_memory_usage_percentage near 100), or the disks are (holdfast_log_room_bytes near 0). NOREPLICAS: no majority of the disks has taken a write for a second."
+          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} is rejecting writes
+          description: "Writes fail with {{ $labels.code }}; reads and deletes still work. OOM: the memory is full (holdfast_database_memory_usage_percentage near 100) or the disks are full (holdfast_log_room_bytes near 0). NOREPLICAS: no write has reached a majority of the disks for one second."
           runbook: docs/ALERTS.md#holdfastwritesrefused
       - alert: HoldfastDiskFullSoon
         expr: |-
@@ -47,8 +47,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The disk of {{ $labels.member }} in {{ $labels.namespace }} is full within 4 hours
-          description: "{{ $value | humanize1024 }}B are left until it takes no writes, less than ever in the last day. When a majority of the shard is that short, writes are refused. Raise spec.storage.size of {{ $labels.memorycluster }} if its StorageClass can expand volumes."
+          summary: The disk of {{ $labels.member }} in {{ $labels.namespace }} will be full within 4 hours
+          description: "{{ $value | humanize1024 }}B remain for writes, the lowest value in the last day. Writes are rejected when a majority of the shard runs out of space. Raise spec.storage.size of {{ $labels.memorycluster }} if its StorageClass can expand volumes."
           runbook: docs/ALERTS.md#holdfastdiskfullsoon
       - alert: HoldfastMemoryFullSoon
         expr: |-
@@ -63,8 +63,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The memory of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} is full within 4 hours
-          description: "{{ $value | humanize1024 }}B are taken by keys and values, more than ever in the last day. When it is full, writes are refused. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or delete keys."
+          summary: The memory of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} will be full within 4 hours
+          description: Keys and values use {{ $value | humanize1024 }}B, the highest value in the last day. Writes are rejected when the memory is full. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or delete keys.
           runbook: docs/ALERTS.md#holdfastmemoryfullsoon
       - alert: HoldfastSnapshotTooOld
         expr: |-
@@ -84,8 +84,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.member }} in {{ $labels.namespace }} gets no new snapshot while its log grows"
-          description: "At least {{ $value | humanize1024 }}B were logged since its last one. Nothing is lost, but its disk fills and its next start takes longer. See why: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot"
+          summary: "{{ $labels.member }} in {{ $labels.namespace }} is not creating snapshots while its log grows"
+          description: "At least {{ $value | humanize1024 }}B were logged since its last snapshot. No data is lost, but its disk is filling and its next start will take longer. Find the reason: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep snapshot"
           runbook: docs/ALERTS.md#holdfastsnapshottooold
       - alert: HoldfastMemberUnstable
         expr: |-
@@ -102,8 +102,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.member }} in {{ $labels.namespace }} is restarted or replaced again and again"
-          description: "It ran anew more than 4 times within an hour, or lost its disk twice within a day. The shard serves without it, with less to fall back on. Why it ended: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 --previous --tail=20"
+          summary: "{{ $labels.member }} in {{ $labels.namespace }} is restarted or replaced repeatedly"
+          description: "It restarted more than 4 times in an hour, or lost its disk twice in a day. The shard keeps serving with less redundancy. Find out why it exited: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 --previous --tail=20"
           runbook: docs/ALERTS.md#holdfastmemberunstable
       - alert: HoldfastMemberDiffers
         expr: max by (cluster, namespace, memorycluster, shard, member) (holdfast_snapshot_mismatches_total) > 0
@@ -111,7 +111,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.member }} in {{ $labels.namespace }} has other data than its primary"
+          summary: The data of {{ $labels.member }} in {{ $labels.namespace }} differs from its primary
           description: Its digest differed from the digest of the primary at the same log entry. It reloads the data from a snapshot of the primary by itself. If HoldfastApplyConflict is not firing, suspect faulty memory on its node.
           runbook: docs/ALERTS.md#holdfastmemberdiffers
       - alert: HoldfastApplyConflict
@@ -129,8 +129,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} ends in {{ $value | humanizeDuration }}
-          description: "Then nobody can connect to the listener {{ $labels.listener }} any more: client is for your programs, peer for the links between members. It should have been renewed long ago. See what the condition TLSReady says: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          summary: A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} expires in {{ $value | humanizeDuration }}
+          description: "After it expires, connections to the {{ $labels.listener }} listener fail (client: your applications; peer: other members). Its renewal is overdue. Check the TLSReady condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastcertificateends
       - alert: HoldfastBackupsFail
         expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0
@@ -138,8 +138,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} fail
-          description: "The last automatic snapshot failed, cannot be read back, or is more than two days old. The cluster serves, but its newest good backup gets older. The condition BackupHealthy says why: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          summary: Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing
+          description: "The last automatic snapshot failed, did not pass verification, or is more than two days old. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastbackupsfail
   - name: holdfast-operator
     rules:
@@ -149,6 +149,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The operator of Holdfast in {{ $labels.namespace }} does not work
-          description: "Clusters serve on, and choose new primaries by themselves. But no member is replaced, no certificate renewed and no backup made. See its pods: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=holdfast-operator"
+          summary: The Holdfast operator in {{ $labels.namespace }} is down
+          description: "Clusters keep serving and fail over automatically, but no members are replaced, no certificates are renewed and no backups are created. Check its pods: kubectl -n {{ $labels.namespace }} get pods -l app.kubernetes.io/name=holdfast-operator"
           runbook: docs/ALERTS.md#holdfastoperatordown

@@ -66,7 +66,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "A durable in-memory database: shards that together own the 16384 slots."
+          description: A durable, Redis-compatible in-memory database. Its shards together own the 16384 hash slots.
           required:
             - spec
           properties:
@@ -77,41 +77,41 @@ spec:
             metadata:
               type: object
             spec:
-              description: What the cluster shall be.
+              description: The desired state of the cluster.
               type: object
               properties:
                 description:
-                  description: Free text about the cluster.
+                  description: A free-form description of the cluster.
                   type: string
                   maxLength: 255
                 numShards:
-                  description: Number of shards, among which the 16384 slots are divided.
+                  description: The number of shards. The 16384 hash slots are divided among them.
                   type: integer
                   format: int64
                   minimum: 1
                   maximum: 500
                   default: 1
                 numReplicasPerShard:
-                  description: Number of replicas of each shard besides its primary.
+                  description: The number of replicas in each shard, not counting the primary.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 5
                   default: 1
                 nodeType:
-                  description: "Size of the data members: a row of the table nodeTypes in the values of the chart. Ignored where resources are given."
+                  description: The size of the data members, as a name from the chart value nodeTypes. Ignored if resources is set.
                   type: string
                   maxLength: 63
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 engine:
-                  description: The engine that INFO names.
+                  description: The engine name that INFO reports.
                   type: string
                   enum:
                     - redis
                     - valkey
                   default: redis
                 engineVersion:
-                  description: "The command level: which commands and behaviours clients see. Not an image. It can be raised, not lowered."
+                  description: The Redis version whose commands and behavior clients see. It does not select an image. It can be raised but not lowered.
                   type: string
                   enum:
                     - "6.2"
@@ -121,12 +121,12 @@ spec:
                     - "7.3"
                   default: "7.2"
                 parameterGroupName:
-                  description: Name of a parameter group. Accepted, without effect for now.
+                  description: The name of a parameter group. Accepted, but has no effect yet.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 parameters:
-                  description: Engine parameters by name, such as slowlog-max-len. An invalid value is refused and the applied one stays. status.inactiveFields lists unknown names.
+                  description: Engine parameters by name, such as slowlog-max-len. An invalid value is rejected, and the applied value stays. status.inactiveFields lists unknown names.
                   type: object
                   maxProperties: 100
                   additionalProperties:
@@ -141,63 +141,63 @@ spec:
                   maximum: 65535
                   default: 6379
                 tlsEnabled:
-                  description: Do clients connect with TLS? Cannot be changed. Links between members always use TLS.
+                  description: Whether clients connect with TLS. Cannot be changed. Connections between members always use TLS.
                   type: boolean
                   default: true
                 aclName:
-                  description: The ACL that decides who may do what; open-access lets everyone do everything.
+                  description: The name of the ACL that lists the users of the cluster. The built-in ACL open-access gives every client full access without a password.
                   type: string
                   minLength: 1
                   maxLength: 40
                   pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   default: open-access
                 snapshotName:
-                  description: The Snapshot of the same namespace that a new cluster begins with. Cannot be changed. Does nothing where volumes are adopted.
+                  description: The Snapshot in the same namespace to restore into a new cluster. Cannot be changed. Ignored if existing volumes are adopted.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 snapshotRetentionLimit:
-                  description: Days that automatic snapshots are kept; 0 means that none are made.
+                  description: The number of days to keep automatic snapshots. 0 disables automatic snapshots.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 35
                   default: 0
                 snapshotWindow:
-                  description: "Daily time (UTC) in which automatic snapshots begin, at least an hour: 03:00-04:00. When unset an hour of the night."
+                  description: The daily window (UTC) in which automatic snapshots start, such as 03:00-04:00. At least one hour long. If unset, the operator chooses an hour at night.
                   type: string
                   maxLength: 11
                   pattern: ^(([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9])?$
                 maintenanceWindow:
-                  description: "Weekly time (UTC) for changes that restart members, at least an hour: sun:05:00-sun:06:00. When unset changes of the spec begin at once, and upgrades in an hour of some night, told in status.effective."
+                  description: The weekly window (UTC) for changes that restart members, such as sun:05:00-sun:06:00. At least one hour long. If unset, spec changes start immediately, and upgrades use a night-time hour shown in status.effective.
                   type: string
                   maxLength: 19
                   pattern: ^((mon|tue|wed|thu|fri|sat|sun):([01][0-9]|2[0-3]):[0-5][0-9]-(mon|tue|wed|thu|fri|sat|sun):([01][0-9]|2[0-3]):[0-5][0-9])?$
                 finalSnapshotName:
-                  description: A Snapshot of this name is made when the cluster is deleted, which lives until then.
+                  description: The name of a Snapshot to create when the cluster is deleted. The cluster keeps running until it is complete.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 autoMinorVersionUpgrade:
-                  description: "After an upgrade of the operator: do the members get its image, in the maintenance window? Never an older one, nor in place of spec.image."
+                  description: Whether members are upgraded to the image of the operator during the maintenance window after an operator upgrade. This never downgrades members and never overrides spec.image.
                   type: boolean
                   default: true
                 durability:
-                  description: "sync: a reply to a write means that it is on disk in a majority of log copies. async: the last asyncLossBoundMs of writes may be lost."
+                  description: "sync: a write is acknowledged after a majority of the log copies have it on disk. async: a failure can lose the writes acknowledged in the last asyncLossBoundMs milliseconds."
                   type: string
                   enum:
                     - sync
                     - async
                   default: sync
                 reads:
-                  description: "lease: a primary answers reads from memory while its clock says that nobody else can have been elected. log: each read waits for the transaction log like a write, which is right also where clocks stand while a virtual machine is paused; needs durability sync."
+                  description: "lease: the primary serves reads from memory while it holds its lease. log: each read waits for the transaction log like a write, which is safe even if clocks stop while a virtual machine is paused. log requires durability sync."
                   type: string
                   enum:
                     - lease
                     - log
                   default: lease
                 asyncLossBoundMs:
-                  description: "With async: the time whose writes may be lost; past it writes wait or are refused."
+                  description: With durability async, the maximum period of acknowledged writes that can be lost, in milliseconds. Writes wait or are rejected to keep this bound.
                   type: integer
                   format: int64
                   minimum: 10
@@ -208,22 +208,22 @@ spec:
                   type: object
                   properties:
                     copies:
-                      description: "Least number of log copies of a shard: 3, 5 or 7. Log members are added where data members are fewer."
+                      description: "The minimum number of log copies in each shard: 3, 5 or 7. If a shard has fewer data members, log members are added."
                       type: integer
                       format: int64
                       minimum: 3
                       maximum: 7
                       default: 3
                     resources:
-                      description: Requests and limits of log members; 50m and 192Mi when unset.
+                      description: Requests and limits of log members. Defaults to 50m of CPU and 192Mi of memory.
                       type: object
                       properties:
                         requests:
-                          description: What is set aside for the container.
+                          description: The resources reserved for the container.
                           type: object
                           properties:
                             cpu:
-                              description: Cores, as a Kubernetes quantity, such as 500m.
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -231,7 +231,7 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                             memory:
-                              description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -239,11 +239,11 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                         limits:
-                          description: "What the container may not exceed. The memory request always equals the memory limit. A CPU limit is allowed but not advised: throttling breaks leases."
+                          description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
                           properties:
                             cpu:
-                              description: Cores, as a Kubernetes quantity, such as 500m.
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -251,7 +251,7 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                             memory:
-                              description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -263,7 +263,7 @@ spec:
                       type: object
                       properties:
                         size:
-                          description: Size of the volume; that of spec.storage when unset.
+                          description: The volume size of each log member. Defaults to spec.storage.size.
                           anyOf:
                             - type: integer
                             - type: string
@@ -276,7 +276,7 @@ spec:
                   type: object
                   properties:
                     size:
-                      description: Size of the volume of each member. Can grow; volumes that cannot be expanded are replaced.
+                      description: The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced.
                       anyOf:
                         - type: integer
                         - type: string
@@ -285,20 +285,20 @@ spec:
                       x-kubernetes-int-or-string: true
                       default: 1Gi
                     storageClassName:
-                      description: The StorageClass; the default one of the Kubernetes cluster when unset.
+                      description: The StorageClass of the volumes. If unset, the default StorageClass is used.
                       type: string
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     reclaimPolicy:
-                      description: What becomes of the claims when the cluster is deleted.
+                      description: Whether the PersistentVolumeClaims are retained or deleted when the cluster is deleted.
                       type: string
                       enum:
                         - Retain
                         - Delete
                       default: Retain
                     adoptClusterId:
-                      description: The id of a deleted cluster of this name whose claims this one takes over.
+                      description: The ID of a deleted cluster with the same name. This cluster adopts its claims and their data.
                       type: string
                       maxLength: 36
                       pattern: ^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$
@@ -307,17 +307,17 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the key.
+                          description: The Secret with the encryption keys.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                   default: {}
                 backups:
-                  description: Where the snapshots of the cluster lie, unless they say otherwise themselves.
+                  description: The backup location for Snapshots of this cluster that do not set their own.
                   type: object
                   properties:
                     volumeClaim:
-                      description: A volume, through its claim in the same namespace.
+                      description: Stores backups on a PersistentVolumeClaim in the same namespace.
                       type: object
                       required:
                         - name
@@ -329,12 +329,12 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         path:
-                          description: A folder in the volume; its root when unset.
+                          description: The folder on the volume. Defaults to the root of the volume.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                     s3:
-                      description: A bucket of S3, or of a store that speaks its protocol.
+                      description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
                       type: object
                       required:
                         - bucket
@@ -346,12 +346,12 @@ spec:
                           maxLength: 255
                           pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                         prefix:
-                          description: What all names in the bucket begin with, without a slash.
+                          description: The prefix of all object names, without a leading or trailing slash.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                         endpoint:
-                          description: The URL of the store, such as https://minio.example:9000; AWS itself when unset.
+                          description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
                           type: string
                           maxLength: 1024
                           pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
@@ -362,50 +362,50 @@ spec:
                           pattern: ^[-a-zA-Z0-9]*$
                           default: us-east-1
                         pathStyle:
-                          description: Is the bucket a part of the path, as many stores want it, and not of the host name?
+                          description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
                           type: boolean
                           default: false
                         secretName:
-                          description: A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset the identity of the ServiceAccount counts.
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serviceAccountName:
-                          description: The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         caSecretName:
-                          description: A Secret with ca.crt, by which the certificate of the store is known.
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serverSideEncryption:
-                          description: "Encryption by the store: AES256 or aws:kms; what the bucket says when unset."
+                          description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
                           type: string
                           enum:
                             - ""
                             - AES256
                             - aws:kms
                         kmsKeyId:
-                          description: The key for aws:kms; that of the bucket when unset.
+                          description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
                     encryption:
-                      description: Encryption before anything leaves the cluster.
+                      description: Encrypts the backup before it leaves the cluster.
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 backupCopies:
-                  description: Where a copy of each automatic snapshot goes, such as a bucket in another region; none is made when unset.
+                  description: A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.
                   type: object
                   properties:
                     volumeClaim:
-                      description: A volume, through its claim in the same namespace.
+                      description: Stores backups on a PersistentVolumeClaim in the same namespace.
                       type: object
                       required:
                         - name
@@ -417,12 +417,12 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         path:
-                          description: A folder in the volume; its root when unset.
+                          description: The folder on the volume. Defaults to the root of the volume.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                     s3:
-                      description: A bucket of S3, or of a store that speaks its protocol.
+                      description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
                       type: object
                       required:
                         - bucket
@@ -434,12 +434,12 @@ spec:
                           maxLength: 255
                           pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                         prefix:
-                          description: What all names in the bucket begin with, without a slash.
+                          description: The prefix of all object names, without a leading or trailing slash.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                         endpoint:
-                          description: The URL of the store, such as https://minio.example:9000; AWS itself when unset.
+                          description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
                           type: string
                           maxLength: 1024
                           pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
@@ -450,66 +450,66 @@ spec:
                           pattern: ^[-a-zA-Z0-9]*$
                           default: us-east-1
                         pathStyle:
-                          description: Is the bucket a part of the path, as many stores want it, and not of the host name?
+                          description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
                           type: boolean
                           default: false
                         secretName:
-                          description: A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset the identity of the ServiceAccount counts.
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serviceAccountName:
-                          description: The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         caSecretName:
-                          description: A Secret with ca.crt, by which the certificate of the store is known.
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serverSideEncryption:
-                          description: "Encryption by the store: AES256 or aws:kms; what the bucket says when unset."
+                          description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
                           type: string
                           enum:
                             - ""
                             - AES256
                             - aws:kms
                         kmsKeyId:
-                          description: The key for aws:kms; that of the bucket when unset.
+                          description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
                     encryption:
-                      description: Encryption before anything leaves the cluster.
+                      description: Encrypts the backup before it leaves the cluster.
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 snapshotVerifyDays:
-                  description: "The newest automatic snapshot is read back whole when so many days have passed since that was done; 0: never."
+                  description: The number of days between verifications. A verification reads the newest automatic snapshot in full. 0 disables verification.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 35
                   default: 0
                 restoreFrom:
-                  description: "The backup that a new cluster begins with: a Snapshot, or where there is none (any more) a place and a manifest."
+                  description: The backup to restore into a new cluster. Set either snapshotName, or backups and manifest if the backup has no Snapshot.
                   type: object
                   properties:
                     snapshotName:
-                      description: A Snapshot of the same namespace.
+                      description: The name of a Snapshot in the same namespace.
                       type: string
                       maxLength: 253
                       pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     backups:
-                      description: Where the backup lies.
+                      description: The location of the backup.
                       type: object
                       properties:
                         volumeClaim:
-                          description: A volume, through its claim in the same namespace.
+                          description: Stores backups on a PersistentVolumeClaim in the same namespace.
                           type: object
                           required:
                             - name
@@ -521,12 +521,12 @@ spec:
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             path:
-                              description: A folder in the volume; its root when unset.
+                              description: The folder on the volume. Defaults to the root of the volume.
                               type: string
                               maxLength: 512
                               pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                         s3:
-                          description: A bucket of S3, or of a store that speaks its protocol.
+                          description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
                           type: object
                           required:
                             - bucket
@@ -538,12 +538,12 @@ spec:
                               maxLength: 255
                               pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                             prefix:
-                              description: What all names in the bucket begin with, without a slash.
+                              description: The prefix of all object names, without a leading or trailing slash.
                               type: string
                               maxLength: 512
                               pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                             endpoint:
-                              description: The URL of the store, such as https://minio.example:9000; AWS itself when unset.
+                              description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
                               type: string
                               maxLength: 1024
                               pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
@@ -554,58 +554,58 @@ spec:
                               pattern: ^[-a-zA-Z0-9]*$
                               default: us-east-1
                             pathStyle:
-                              description: Is the bucket a part of the path, as many stores want it, and not of the host name?
+                              description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
                               type: boolean
                               default: false
                             secretName:
-                              description: A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset the identity of the ServiceAccount counts.
+                              description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                             serviceAccountName:
-                              description: The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.
+                              description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                             caSecretName:
-                              description: A Secret with ca.crt, by which the certificate of the store is known.
+                              description: A Secret whose ca.crt verifies the certificate of the object store.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                             serverSideEncryption:
-                              description: "Encryption by the store: AES256 or aws:kms; what the bucket says when unset."
+                              description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
                               type: string
                               enum:
                                 - ""
                                 - AES256
                                 - aws:kms
                             kmsKeyId:
-                              description: The key for aws:kms; that of the bucket when unset.
+                              description: The KMS key for aws:kms. Defaults to the key of the bucket.
                               type: string
                               maxLength: 2048
                         encryption:
-                          description: Encryption before anything leaves the cluster.
+                          description: Encrypts the backup before it leaves the cluster.
                           type: object
                           properties:
                             secretName:
-                              description: The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     manifest:
-                      description: "The name of its manifest below that place: that of status.manifest of the Snapshot. Or an RDB file (.rdb), or a folder of such files, with a slash at its end."
+                      description: The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. It can also be an RDB file (.rdb), or a folder of RDB files with a trailing slash.
                       type: string
                       maxLength: 1024
                       pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*/?)?$
                     expiry:
-                      description: "When keys expire, and fields of hashes. keep: at their time, so what is past is gone. shift: with as much time left as they had when the backup was made."
+                      description: "How expiry times of keys and hash fields are restored. keep: use the original times, so expired data is dropped. shift: use the time to live that remained when the backup was created."
                       type: string
                       enum:
                         - keep
                         - shift
                       default: keep
                 image:
-                  description: The image of the members; when unset the one pinned in status.effective.image.
+                  description: The container image of the members. Defaults to the image pinned in status.effective.image.
                   type: string
                   maxLength: 1024
                   pattern: ^[^ ]*$
@@ -624,15 +624,15 @@ spec:
                         maxLength: 253
                         pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 resources:
-                  description: Requests and limits of data members; when unset those of nodeType, else 100m and 512Mi.
+                  description: Requests and limits of data members. Defaults to those of nodeType, or to 100m of CPU and 512Mi of memory.
                   type: object
                   properties:
                     requests:
-                      description: What is set aside for the container.
+                      description: The resources reserved for the container.
                       type: object
                       properties:
                         cpu:
-                          description: Cores, as a Kubernetes quantity, such as 500m.
+                          description: CPU cores as a Kubernetes quantity, such as 500m.
                           anyOf:
                             - type: integer
                             - type: string
@@ -640,7 +640,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         memory:
-                          description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                          description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
@@ -648,11 +648,11 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                     limits:
-                      description: "What the container may not exceed. The memory request always equals the memory limit. A CPU limit is allowed but not advised: throttling breaks leases."
+                      description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                       type: object
                       properties:
                         cpu:
-                          description: Cores, as a Kubernetes quantity, such as 500m.
+                          description: CPU cores as a Kubernetes quantity, such as 500m.
                           anyOf:
                             - type: integer
                             - type: string
@@ -660,7 +660,7 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                         memory:
-                          description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                          description: Memory as a Kubernetes quantity, such as 2Gi.
                           anyOf:
                             - type: integer
                             - type: string
@@ -668,18 +668,18 @@ spec:
                           maxLength: 32
                           x-kubernetes-int-or-string: true
                 topology:
-                  description: Where members run.
+                  description: The placement of members across zones.
                   type: object
                   properties:
                     zoneSpread:
-                      description: "Are the log copies of a shard spread over zones? When unset it is decided once, at creation: Required where there are three zones."
+                      description: "The policy for spreading the log copies of a shard across zones. If unset, the operator chooses once, at creation: Required if there are at least three zones."
                       type: string
                       enum:
                         - Required
                         - Preferred
                         - Disabled
                     zones:
-                      description: The zones to use; all zones of the nodes when empty.
+                      description: The zones to use. If empty, all zones that have nodes are used.
                       type: array
                       maxItems: 20
                       x-kubernetes-list-type: set
@@ -689,7 +689,7 @@ spec:
                         minLength: 1
                         maxLength: 63
                 scheduling:
-                  description: On which nodes members may run.
+                  description: Constraints on the nodes that run members.
                   type: object
                   properties:
                     nodeSelector:
@@ -711,7 +711,7 @@ spec:
                         type: object
                         properties:
                           key:
-                            description: The taint; empty with operator Exists tolerates every taint.
+                            description: The taint key. An empty key with operator Exists tolerates every taint.
                             type: string
                             maxLength: 317
                           operator:
@@ -726,14 +726,14 @@ spec:
                             type: string
                             maxLength: 63
                           effect:
-                            description: The effect tolerated; absent means all.
+                            description: The taint effect to tolerate. If unset, all effects are tolerated.
                             type: string
                             enum:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
                           tolerationSeconds:
-                            description: How long a pod stays on a node with a NoExecute taint, in seconds; absent means for ever.
+                            description: How long a pod stays on a node with a NoExecute taint, in seconds. If unset, it stays indefinitely.
                             type: integer
                             format: int64
                             minimum: 0
@@ -744,11 +744,11 @@ spec:
                       maxLength: 253
                       pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 podMetadata:
-                  description: Added to the metadata of the pods.
+                  description: Metadata to add to the pods.
                   type: object
                   properties:
                     labels:
-                      description: Labels; keys of holdfast.dev and app.kubernetes.io are reserved.
+                      description: Pod labels. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.
                       type: object
                       maxProperties: 50
                       additionalProperties:
@@ -757,7 +757,7 @@ spec:
                         maxLength: 63
                         pattern: ^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$
                     annotations:
-                      description: Annotations; keys of holdfast.dev are reserved.
+                      description: Pod annotations. The prefixes holdfast.dev/ and app.kubernetes.io/ are reserved.
                       type: object
                       maxProperties: 50
                       additionalProperties:
@@ -765,20 +765,20 @@ spec:
                         type: string
                         maxLength: 4096
                 serviceAccountName:
-                  description: ServiceAccount of the pods, for the identity at an object store; when unset one is made.
+                  description: The ServiceAccount of the pods, used to authenticate to an object store. If unset, the operator creates one.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 clusterMode:
-                  description: "true: clients speak Redis Cluster. false: they see one plain Redis, with any keys in one command; for a cluster of one shard. Can be turned on later, not off."
+                  description: "true: clients see a Redis Cluster. false: standalone mode, in which clients see a single Redis and a command can use any keys; requires one shard. Cluster mode can be turned on later, but not off."
                   type: boolean
                   default: true
                 tls:
-                  description: The certificate that clients see.
+                  description: TLS settings for client connections.
                   type: object
                   properties:
                     issuerRef:
-                      description: The cert-manager issuer that signs it. Accepted, without effect for now.
+                      description: The cert-manager issuer that signs the server certificate. Accepted, but has no effect yet.
                       type: object
                       required:
                         - name
@@ -799,12 +799,12 @@ spec:
                           maxLength: 253
                           default: cert-manager.io
                     secretName:
-                      description: A Secret with tls.crt, tls.key and ca.crt to use instead.
+                      description: A Secret with your own tls.crt, tls.key and ca.crt, used instead of a certificate from the operator.
                       type: string
                       maxLength: 253
                       pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     extraNames:
-                      description: More DNS names and IP addresses for the certificate.
+                      description: Additional DNS names and IP addresses for the server certificate.
                       type: array
                       maxItems: 20
                       x-kubernetes-list-type: set
@@ -815,7 +815,7 @@ spec:
                         maxLength: 253
                         pattern: ^[-*a-zA-Z0-9.:]+$
                     clientAuth:
-                      description: Must clients show a certificate?
+                      description: Whether clients must present a certificate.
                       type: string
                       enum:
                         - None
@@ -824,20 +824,20 @@ spec:
                       default: None
                   default: {}
                 access:
-                  description: Who may open connections (a NetworkPolicy).
+                  description: Network access to the cluster, enforced by a NetworkPolicy.
                   type: object
                   properties:
                     from:
-                      description: "The peers that may connect; all others time out. When unset: anyone, but with open-access only the same namespace."
+                      description: The peers that can connect; other connections time out. If unset, any source can connect, except that an open-access cluster allows only its own namespace.
                       type: array
                       maxItems: 50
                       x-kubernetes-list-type: atomic
                       items:
-                        description: "Who may connect: pods, namespaces or a range of addresses."
+                        description: "A source that can connect: pods, namespaces or an IP address range."
                         type: object
                         properties:
                           podSelector:
-                            description: Pods with these labels, in the namespaces selected beside it.
+                            description: Selects pods by label, within the namespaces that namespaceSelector selects.
                             type: object
                             properties:
                               matchLabels:
@@ -862,11 +862,11 @@ spec:
                                     - operator
                                   properties:
                                     key:
-                                      description: The label.
+                                      description: The label key.
                                       type: string
                                       maxLength: 317
                                     operator:
-                                      description: How the label relates to the values.
+                                      description: The relationship between the label and the values.
                                       type: string
                                       enum:
                                         - In
@@ -883,7 +883,7 @@ spec:
                                         type: string
                                         maxLength: 63
                           namespaceSelector:
-                            description: Namespaces with these labels; absent means this namespace.
+                            description: Selects namespaces by label. Defaults to the namespace of the cluster.
                             type: object
                             properties:
                               matchLabels:
@@ -908,11 +908,11 @@ spec:
                                     - operator
                                   properties:
                                     key:
-                                      description: The label.
+                                      description: The label key.
                                       type: string
                                       maxLength: 317
                                     operator:
-                                      description: How the label relates to the values.
+                                      description: The relationship between the label and the values.
                                       type: string
                                       enum:
                                         - In
@@ -929,18 +929,18 @@ spec:
                                         type: string
                                         maxLength: 63
                           ipBlock:
-                            description: A range of addresses, instead of selectors.
+                            description: An IP address range. Cannot be combined with selectors.
                             type: object
                             required:
                               - cidr
                             properties:
                               cidr:
-                                description: The range, such as 10.0.0.0/8.
+                                description: The range in CIDR notation, such as 10.0.0.0/8.
                                 type: string
                                 maxLength: 64
                                 pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                               except:
-                                description: Ranges inside it that may not connect.
+                                description: Ranges within cidr that cannot connect.
                                 type: array
                                 maxItems: 50
                                 x-kubernetes-list-type: atomic
@@ -950,7 +950,7 @@ spec:
                                   maxLength: 64
                                   pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                 service:
-                  description: The Services.
+                  description: Settings for the Services of the cluster.
                   type: object
                   properties:
                     labels:
@@ -971,38 +971,38 @@ spec:
                         type: string
                         maxLength: 4096
                     ipFamilyPolicy:
-                      description: "IPv4, IPv6 or both, as in a Service. When unset: Kubernetes decides, which means its first family."
+                      description: The ipFamilyPolicy of the Services. If unset, Kubernetes uses its primary IP family.
                       type: string
                       enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                 external:
-                  description: Access from outside the Kubernetes cluster. Accepted, without effect for now.
+                  description: Access from outside the Kubernetes cluster. Accepted, but has no effect yet.
                   type: object
                   required:
                     - type
                   properties:
                     type:
-                      description: The kind of Service of each member.
+                      description: The Service type of each member.
                       type: string
                       enum:
                         - NodePort
                         - LoadBalancer
                     hostTemplate:
-                      description: The name that clients are told.
+                      description: The host name that is advertised to clients.
                       type: string
                       maxLength: 253
                 paused:
-                  description: The operator only observes.
+                  description: If true, the operator updates the status but makes no changes.
                   type: boolean
                   default: false
                 suspend:
-                  description: No pods; claims and everything else stay.
+                  description: If true, all pods are stopped. The claims and all other objects are kept.
                   type: boolean
                   default: false
                 deletionProtection:
-                  description: Refuses the deletion of the cluster, its claims and its namespace until this is false again.
+                  description: If true, the cluster, its claims and its namespace cannot be deleted.
                   type: boolean
                   default: false
               x-kubernetes-validations:
@@ -1010,13 +1010,13 @@ spec:
                   message: numShards × (numReplicasPerShard + 1) must be at most 500
                   fieldPath: .numShards
                 - rule: "!(self.port in [9121, 9443, 16379, 16380])"
-                  message: "port must not be 9121, 9443, 16379, 16380: members use these themselves"
+                  message: "port must not be 9121, 9443, 16379, 16380: these ports are reserved"
                   fieldPath: .port
                 - rule: self.tlsEnabled || self.aclName == 'open-access'
-                  message: "without TLS the ACL must be open-access: passwords would travel in the clear"
+                  message: "aclName must be open-access if TLS is disabled: passwords would be sent in plaintext"
                   fieldPath: .aclName
                 - rule: self.?resources.?limits.?memory.hasValue() || !(self.?resources.?requests.?cpu.hasValue() || self.?resources.?requests.?memory.hasValue() || self.?resources.?limits.?cpu.hasValue())
-                  message: "resources, when set, must have limits.memory: maxmemory follows from it"
+                  message: "resources, when set, must have limits.memory: maxmemory is derived from it"
                   fieldPath: .resources
                 - rule: self.transactionLog.?resources.?limits.?memory.hasValue() || !(self.transactionLog.?resources.?requests.?cpu.hasValue() || self.transactionLog.?resources.?requests.?memory.hasValue() || self.transactionLog.?resources.?limits.?cpu.hasValue())
                   message: transactionLog.resources, when set, must have limits.memory
@@ -1025,34 +1025,34 @@ spec:
                   message: keys of podMetadata must not begin with holdfast.dev/ or app.kubernetes.io/
                   fieldPath: .podMetadata
                 - rule: "!(has(self.tls.issuerRef) && self.tls.?secretName.orValue('') != '')"
-                  message: tls.issuerRef and tls.secretName exclude each other
+                  message: tls.issuerRef and tls.secretName are mutually exclusive
                   fieldPath: .tls
                 - rule: self.transactionLog.copies in [3, 5, 7]
                   message: transactionLog.copies must be 3, 5 or 7
                   fieldPath: .transactionLog.copies
                 - rule: "!has(self.access) || !has(self.access.from) || self.access.from.all(peer, has(peer.ipBlock) != (has(peer.podSelector) || has(peer.namespaceSelector)))"
-                  message: a peer of access.from has either ipBlock, or podSelector or namespaceSelector or both
+                  message: each peer in access.from must set either ipBlock or a selector (podSelector, namespaceSelector or both)
                   fieldPath: .access.from
                 - rule: "!has(self.access) || !has(self.access.from) || self.access.from.all(peer, (!has(peer.podSelector) || !has(peer.podSelector.matchExpressions) || peer.podSelector.matchExpressions.all(one, (one.operator in ['In', 'NotIn']) == (has(one.values) && one.values.size() > 0))) && (!has(peer.namespaceSelector) || !has(peer.namespaceSelector.matchExpressions) || peer.namespaceSelector.matchExpressions.all(one, (one.operator in ['In', 'NotIn']) == (has(one.values) && one.values.size() > 0))))"
-                  message: in selectors of access.from, In and NotIn need values, Exists and DoesNotExist have none
+                  message: in the selectors of access.from, In and NotIn require values; Exists and DoesNotExist allow none
                   fieldPath: .access.from
                 - rule: self.reads == 'lease' || self.durability == 'sync'
-                  message: "reads: log needs durability: sync"
+                  message: "reads: log requires durability: sync"
                   fieldPath: .reads
                 - rule: self.clusterMode || self.numShards == 1
-                  message: "clusterMode: false needs numShards: 1, since a plain Redis has all keys in one place"
+                  message: "clusterMode: false requires numShards: 1, because standalone mode keeps all keys in one shard"
                   fieldPath: .clusterMode
                 - rule: "!has(self.backups) || !has(self.backups.volumeClaim) || !has(self.backups.s3)"
-                  message: backups lie either in volumeClaim or in s3
+                  message: backups must set only one of volumeClaim and s3
                   fieldPath: .backups
                 - rule: "!has(self.backupCopies) || !has(self.backupCopies.volumeClaim) || !has(self.backupCopies.s3)"
-                  message: backupCopies lie either in volumeClaim or in s3
+                  message: backupCopies must set only one of volumeClaim and s3
                   fieldPath: .backupCopies
                 - rule: "!has(self.restoreFrom) || ((has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == '' ? (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') != '' && self.restoreFrom.?backups.?volumeClaim.hasValue() != self.restoreFrom.?backups.?s3.hasValue() : (has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == '' && !self.restoreFrom.?backups.?volumeClaim.hasValue() && !self.restoreFrom.?backups.?s3.hasValue())"
-                  message: restoreFrom names either a Snapshot, by snapshotName, or a backup, by manifest and backups with volumeClaim or s3
+                  message: restoreFrom must set either snapshotName, or manifest together with backups.volumeClaim or backups.s3
                   fieldPath: .restoreFrom
                 - rule: "!has(self.restoreFrom) || (has(self.snapshotName) ? self.snapshotName : '') == ''"
-                  message: snapshotName and restoreFrom exclude each other
+                  message: snapshotName and restoreFrom are mutually exclusive
                   fieldPath: .restoreFrom
                 - rule: "!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)"
                   message: port cannot be changed
@@ -1061,28 +1061,28 @@ spec:
                   message: tlsEnabled cannot be changed
                   fieldPath: .tlsEnabled
                 - rule: "(has(self.snapshotName) ? self.snapshotName : '') == (has(oldSelf.snapshotName) ? oldSelf.snapshotName : '')"
-                  message: "snapshotName cannot be changed: only a new cluster starts from a snapshot"
+                  message: "snapshotName cannot be changed: only a new cluster can be restored from a snapshot"
                   fieldPath: .snapshotName
                 - rule: "(has(self.restoreFrom) && has(self.restoreFrom.manifest) ? self.restoreFrom.manifest : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.manifest) ? oldSelf.restoreFrom.manifest : '') && (has(self.restoreFrom) && has(self.restoreFrom.snapshotName) ? self.restoreFrom.snapshotName : '') == (has(oldSelf.restoreFrom) && has(oldSelf.restoreFrom.snapshotName) ? oldSelf.restoreFrom.snapshotName : '')"
-                  message: "restoreFrom cannot name another backup: only a new cluster starts from one"
+                  message: "restoreFrom cannot be changed to another backup: only a new cluster can be restored"
                   fieldPath: .restoreFrom
                 - rule: "(has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '') == '' || (has(self.storage.encryption) && has(self.storage.encryption.secretName) ? self.storage.encryption.secretName : '') == (has(oldSelf.storage.encryption) && has(oldSelf.storage.encryption.secretName) ? oldSelf.storage.encryption.secretName : '')"
                   message: storage.encryption.secretName cannot be changed once set
                   fieldPath: .storage
                 - rule: self.clusterMode || (has(oldSelf.clusterMode) && !oldSelf.clusterMode)
-                  message: "clusterMode cannot be turned off: only a new cluster can be a plain Redis"
+                  message: "clusterMode cannot be turned off: only a new cluster can use standalone mode"
                   fieldPath: .clusterMode
             status:
-              description: What the cluster is.
+              description: The observed state of the cluster.
               type: object
               properties:
                 observedGeneration:
-                  description: The generation of the spec that the status is about.
+                  description: The spec generation that this status is based on.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
-                  description: For display; the conditions decide.
+                  description: A summary for display. Use the conditions in automation.
                   type: string
                   enum:
                     - creating
@@ -1094,11 +1094,11 @@ spec:
                     - create-failed
                     - restore-failed
                 clusterId:
-                  description: The identity of the cluster.
+                  description: The unique ID of the cluster.
                   type: string
                   maxLength: 63
                 endpoint:
-                  description: Where clients connect that speak the cluster protocol, and with clusterMode false all.
+                  description: The endpoint for Redis Cluster clients. If clusterMode is false, it is the endpoint for all clients.
                   type: object
                   required:
                     - address
@@ -1115,7 +1115,7 @@ spec:
                       minimum: 1
                       maximum: 65535
                 primaryEndpoint:
-                  description: "Where programs connect that know no clusters: the primary. Only a cluster of one shard has it."
+                  description: The endpoint of the primary, for clients without cluster support. Set only if the cluster has one shard.
                   type: object
                   required:
                     - address
@@ -1136,20 +1136,20 @@ spec:
                   type: string
                   maxLength: 253
                 reachableFrom:
-                  description: From where clients can connect, as spec.access and spec.aclName say.
+                  description: The sources that can connect, as determined by spec.access and spec.aclName.
                   type: string
                   maxLength: 1024
                 effective:
-                  description: The last accepted values, and the choices that were made once.
+                  description: The last accepted spec values, and the defaults that the operator chose once.
                   type: object
                   properties:
                     numShards:
-                      description: Shards.
+                      description: The number of shards.
                       type: integer
                       format: int64
                       minimum: 0
                     numReplicasPerShard:
-                      description: Replicas of each shard.
+                      description: The number of replicas in each shard.
                       type: integer
                       format: int64
                       minimum: 0
@@ -1158,11 +1158,11 @@ spec:
                       type: string
                       maxLength: 1024
                     maintenanceWindow:
-                      description: The weekly time (UTC) for changes that wait.
+                      description: The weekly window (UTC) for deferred changes.
                       type: string
                       maxLength: 63
                     engineVersion:
-                      description: The command level.
+                      description: The Redis version that the cluster is compatible with.
                       type: string
                       maxLength: 63
                     resources:
@@ -1170,11 +1170,11 @@ spec:
                       type: object
                       properties:
                         requests:
-                          description: What is set aside for the container.
+                          description: The resources reserved for the container.
                           type: object
                           properties:
                             cpu:
-                              description: Cores, as a Kubernetes quantity, such as 500m.
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -1182,7 +1182,7 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                             memory:
-                              description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -1190,11 +1190,11 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                         limits:
-                          description: "What the container may not exceed. The memory request always equals the memory limit. A CPU limit is allowed but not advised: throttling breaks leases."
+                          description: The resource limits of the container. The memory request always equals the memory limit. A CPU limit is not recommended, because a throttled member can lose its lease.
                           type: object
                           properties:
                             cpu:
-                              description: Cores, as a Kubernetes quantity, such as 500m.
+                              description: CPU cores as a Kubernetes quantity, such as 500m.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -1202,7 +1202,7 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                             memory:
-                              description: Bytes, as a Kubernetes quantity, such as 2Gi.
+                              description: Memory as a Kubernetes quantity, such as 2Gi.
                               anyOf:
                                 - type: integer
                                 - type: string
@@ -1210,35 +1210,35 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     maxmemoryBytes:
-                      description: Memory for keys and values of each data member.
+                      description: The memory for keys and values on each data member, in bytes.
                       type: integer
                       format: int64
                       minimum: 0
                     storageSize:
-                      description: Size of each volume.
+                      description: The size of each volume.
                       type: string
                       maxLength: 63
                     zoneSpread:
-                      description: How members are spread over zones.
+                      description: The policy for spreading members across zones.
                       type: string
                       enum:
                         - Required
                         - Preferred
                         - Disabled
                     durability:
-                      description: How durable writes are.
+                      description: The durability mode of writes.
                       type: string
                       enum:
                         - sync
                         - async
                 availabilityMode:
-                  description: Do the actual zones of the members survive the loss of one?
+                  description: MultiAZ if the current placement of the members survives the loss of one zone; otherwise SingleAZ.
                   type: string
                   enum:
                     - MultiAZ
                     - SingleAZ
                 ready:
-                  description: Shards that serve, of all.
+                  description: The number of serving shards out of all shards.
                   type: string
                   maxLength: 63
                 selector:
@@ -1261,11 +1261,11 @@ spec:
                       - bootstrapped
                     properties:
                       name:
-                        description: The name, such as 0001.
+                        description: The name of the shard, such as 0001.
                         type: string
                         maxLength: 63
                       slots:
-                        description: The ranges of slots that it owns.
+                        description: The slot ranges that the shard owns.
                         type: array
                         maxItems: 1024
                         x-kubernetes-list-type: atomic
@@ -1274,7 +1274,7 @@ spec:
                           type: string
                           maxLength: 63
                       state:
-                        description: How it is.
+                        description: The state of the shard.
                         type: string
                         enum:
                           - creating
@@ -1283,19 +1283,19 @@ spec:
                           - unavailable
                           - deleting
                       bootstrapped:
-                        description: Has the shard been formed?
+                        description: Whether the shard has been formed.
                         type: boolean
                       primary:
                         description: The name of the primary.
                         type: string
                         maxLength: 63
                       term:
-                        description: The term of the primary.
+                        description: The Raft term of the primary.
                         type: integer
                         format: int64
                         minimum: 0
                       members:
-                        description: Its members.
+                        description: The members of the shard.
                         type: array
                         maxItems: 20
                         x-kubernetes-list-type: map
@@ -1310,21 +1310,21 @@ spec:
                             - state
                           properties:
                             name:
-                              description: The name, such as shop-0001-001.
+                              description: The name of the member, such as shop-0001-001.
                               type: string
                               maxLength: 63
                             memberId:
-                              description: The identity on its disk.
+                              description: The ID stored on the disk of the member.
                               type: string
                               maxLength: 63
                             kind:
-                              description: Does it hold the keyspace or only the log?
+                              description: "data: holds the keyspace and the log. log: holds only the log."
                               type: string
                               enum:
                                 - data
                                 - log
                             role:
-                              description: What it does at present.
+                              description: The current role of the member.
                               type: string
                               enum:
                                 - primary
@@ -1332,14 +1332,14 @@ spec:
                                 - log
                                 - unformed
                             zone:
-                              description: The zone of its node.
+                              description: The zone of the Kubernetes node that runs the member.
                               type: string
                               maxLength: 63
                             voter:
-                              description: Does it vote?
+                              description: Whether the member is a Raft voter.
                               type: boolean
                             state:
-                              description: How it is.
+                              description: The state of the member.
                               type: string
                               enum:
                                 - creating
@@ -1348,7 +1348,7 @@ spec:
                                 - unreachable
                                 - deleting
                 acl:
-                  description: The ACL in force.
+                  description: The applied ACL.
                   type: object
                   required:
                     - name
@@ -1356,55 +1356,55 @@ spec:
                     - desiredRevision
                   properties:
                     name:
-                      description: Its name.
+                      description: The name of the ACL.
                       type: string
                       maxLength: 63
                     appliedRevision:
-                      description: The least revision over the members.
+                      description: The lowest revision that any member has applied.
                       type: integer
                       format: int64
                       minimum: 0
                     desiredRevision:
-                      description: The revision that they shall have.
+                      description: The revision that all members should apply.
                       type: integer
                       format: int64
                       minimum: 0
                 certificates:
-                  description: When the certificates end.
+                  description: The expiry times of the certificates.
                   type: object
                   properties:
                     servingNotAfter:
-                      description: The certificate that clients see.
+                      description: The expiry time of the certificate that is presented to clients.
                       type: string
                       maxLength: 64
                       format: date-time
                     peerNotAfter:
-                      description: The first of the certificates between members.
+                      description: The earliest expiry time of the certificates used between members.
                       type: string
                       maxLength: 64
                       format: date-time
                 pendingUpdates:
-                  description: Changes under way.
+                  description: Changes that are pending or in progress.
                   type: object
                   properties:
                     resharding:
-                      description: Slots on the move.
+                      description: The slot migration in progress.
                       type: object
                       required:
                         - progressPercentage
                       properties:
                         progressPercentage:
-                          description: How far it is.
+                          description: The progress of the migration, in percent.
                           type: number
                           minimum: 0
                           maximum: 100
                         slots:
-                          description: How many move in all.
+                          description: The total number of slots to migrate.
                           type: integer
                           format: int64
                           minimum: 0
                     members:
-                      description: Members that still have to change.
+                      description: The members that are not updated yet.
                       type: array
                       maxItems: 500
                       x-kubernetes-list-type: atomic
@@ -1413,53 +1413,53 @@ spec:
                         type: string
                         maxLength: 63
                     image:
-                      description: The image that all members will get.
+                      description: The image that is being rolled out.
                       type: string
                       maxLength: 1024
                     waitingFor:
-                      description: What the change waits for.
+                      description: The reason that the change is waiting.
                       type: string
                       maxLength: 63
                     notBefore:
-                      description: When the maintenance window that it waits for opens.
+                      description: The start of the maintenance window that the change is waiting for.
                       type: string
                       maxLength: 64
                       format: date-time
                     begun:
-                      description: Was it let through? Then it goes on outside the maintenance window.
+                      description: Whether the change has started. A started change continues outside the maintenance window.
                       type: boolean
                 restore:
-                  description: The backup that the cluster began with.
+                  description: The backup that the cluster was restored from.
                   type: object
                   required:
                     - place
                     - manifest
                   properties:
                     place:
-                      description: Where it lies.
+                      description: The location of the backup.
                       type: string
                       maxLength: 1024
                     manifest:
-                      description: The name of its manifest.
+                      description: The name of the backup manifest.
                       type: string
                       maxLength: 1024
                     progressPercentage:
-                      description: How much of it the members have.
+                      description: The progress of the restore, in percent.
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 100
                     leftOut:
-                      description: "What there is no place for: data of modules."
+                      description: Unsupported data that the restore skipped, such as the data of Redis modules.
                       type: array
                       maxItems: 20
                       x-kubernetes-list-type: atomic
                       items:
-                        description: What.
+                        description: A kind of skipped data.
                         type: string
                         maxLength: 253
                 inactiveFields:
-                  description: Fields of the spec that have no effect yet.
+                  description: Spec fields that are set but have no effect.
                   type: array
                   maxItems: 100
                   x-kubernetes-list-type: atomic
@@ -1468,12 +1468,12 @@ spec:
                     type: string
                     maxLength: 253
                 commands:
-                  description: The last commands given by annotation.
+                  description: The most recent operations that were requested by annotation.
                   type: array
                   maxItems: 10
                   x-kubernetes-list-type: atomic
                   items:
-                    description: A command given by annotation.
+                    description: A finished operation that was requested by annotation.
                     type: object
                     required:
                       - name
@@ -1482,48 +1482,48 @@ spec:
                       - time
                     properties:
                       name:
-                        description: The command.
+                        description: The name of the operation.
                         type: string
                         maxLength: 63
                       token:
-                        description: The token that it was given with.
+                        description: The token of the request.
                         type: string
                         maxLength: 63
                       result:
-                        description: How it went.
+                        description: The result of the operation.
                         type: string
                         maxLength: 253
                       refusedWriteMs:
-                        description: For how long writes were refused.
+                        description: How long writes were unavailable, in milliseconds.
                         type: number
                         minimum: 0
                       time:
-                        description: When it ended.
+                        description: The time when the operation finished.
                         type: string
                         maxLength: 64
                         format: date-time
                 runningCommands:
-                  description: Commands that have not ended yet.
+                  description: The requested operations that are in progress.
                   type: array
                   maxItems: 2
                   x-kubernetes-list-type: atomic
                   items:
-                    description: A restart or a rebuild that is under way.
+                    description: A restart or rebuild in progress.
                     type: object
                     required:
                       - name
                       - token
                     properties:
                       name:
-                        description: The command.
+                        description: The name of the operation.
                         type: string
                         maxLength: 63
                       token:
-                        description: The token that it was given with.
+                        description: The token of the request.
                         type: string
                         maxLength: 63
                       members:
-                        description: Members that are not back yet.
+                        description: The members for which the operation has not finished.
                         type: array
                         maxItems: 3500
                         x-kubernetes-list-type: atomic
@@ -1535,15 +1535,15 @@ spec:
                             - uid
                           properties:
                             name:
-                              description: Its name.
+                              description: The name of the member.
                               type: string
                               maxLength: 63
                             uid:
-                              description: Of the pod or the claim that it gives up.
+                              description: The UID of the pod or claim that is being replaced.
                               type: string
                               maxLength: 63
                 lastFailover:
-                  description: The last change of a primary.
+                  description: The most recent change of a primary.
                   type: object
                   required:
                     - shard
@@ -1551,20 +1551,20 @@ spec:
                     - time
                   properties:
                     shard:
-                      description: The shard.
+                      description: The name of the shard.
                       type: string
                       maxLength: 63
                     cause:
-                      description: Why.
+                      description: The cause of the change.
                       type: string
                       maxLength: 63
                     time:
-                      description: When.
+                      description: The time of the change.
                       type: string
                       maxLength: 64
                       format: date-time
                 conditions:
-                  description: The state of the object, one aspect each.
+                  description: The current conditions of the object.
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
@@ -1581,37 +1581,37 @@ spec:
                       - message
                     properties:
                       type:
-                        description: What it is about.
+                        description: The type of the condition.
                         type: string
                         maxLength: 64
                       status:
-                        description: Does it hold?
+                        description: Whether the condition is true.
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       observedGeneration:
-                        description: The generation of the spec that it was judged by.
+                        description: The spec generation that the condition is based on.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: The time when the status last changed.
                         type: string
                         maxLength: 64
                         format: date-time
                       reason:
-                        description: Why, as a word for programs.
+                        description: A machine-readable reason for the status.
                         type: string
                         maxLength: 128
                       message:
-                        description: Why, as a sentence for people.
+                        description: A human-readable explanation of the status.
                         type: string
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$') && !self.metadata.name.contains('--')
-              message: the name must be 1 to 40 characters, lower-case letters, digits and single hyphens, begin with a letter and end with a letter or digit
+              message: the name must be 1 to 40 lower-case letters, digits and single hyphens, start with a letter and end with a letter or digit
 {{- end }}
 {{- if and .Values.crds.create (not (include "holdfast.crdToTakeOver" (list . "memoryclusters.holdfast.dev"))) }}
 {{ include "memoryclusters.holdfast.dev" . }}

@@ -46,7 +46,7 @@ spec:
           type: string
           jsonPath: .status.source
           priority: 1
-        - name: Place
+        - name: Location
           type: string
           jsonPath: .status.place
           priority: 1
@@ -55,7 +55,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A backup of a whole cluster, kept outside it.
+          description: A backup of a whole cluster, stored outside the cluster.
           required:
             - spec
           properties:
@@ -66,7 +66,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: What to back up.
+              description: The desired state of the Snapshot.
               type: object
               properties:
                 clusterName:
@@ -75,16 +75,16 @@ spec:
                   maxLength: 40
                   pattern: ^([a-z]([-a-z0-9]*[a-z0-9])?)?$
                 copyOf:
-                  description: "In place of clusterName: the Snapshot whose backup is copied to the place that backups names. Cannot be changed."
+                  description: The Snapshot whose backup is copied to the location in backups. Set it instead of clusterName. Cannot be changed.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 backups:
-                  description: Where the backup will lie; where the cluster says when unset.
+                  description: The location to store the backup in. Defaults to spec.backups of the cluster.
                   type: object
                   properties:
                     volumeClaim:
-                      description: A volume, through its claim in the same namespace.
+                      description: Stores backups on a PersistentVolumeClaim in the same namespace.
                       type: object
                       required:
                         - name
@@ -96,12 +96,12 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         path:
-                          description: A folder in the volume; its root when unset.
+                          description: The folder on the volume. Defaults to the root of the volume.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                     s3:
-                      description: A bucket of S3, or of a store that speaks its protocol.
+                      description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
                       type: object
                       required:
                         - bucket
@@ -113,12 +113,12 @@ spec:
                           maxLength: 255
                           pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                         prefix:
-                          description: What all names in the bucket begin with, without a slash.
+                          description: The prefix of all object names, without a leading or trailing slash.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                         endpoint:
-                          description: The URL of the store, such as https://minio.example:9000; AWS itself when unset.
+                          description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
                           type: string
                           maxLength: 1024
                           pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
@@ -129,57 +129,57 @@ spec:
                           pattern: ^[-a-zA-Z0-9]*$
                           default: us-east-1
                         pathStyle:
-                          description: Is the bucket a part of the path, as many stores want it, and not of the host name?
+                          description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
                           type: boolean
                           default: false
                         secretName:
-                          description: A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset the identity of the ServiceAccount counts.
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serviceAccountName:
-                          description: The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         caSecretName:
-                          description: A Secret with ca.crt, by which the certificate of the store is known.
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serverSideEncryption:
-                          description: "Encryption by the store: AES256 or aws:kms; what the bucket says when unset."
+                          description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
                           type: string
                           enum:
                             - ""
                             - AES256
                             - aws:kms
                         kmsKeyId:
-                          description: The key for aws:kms; that of the bucket when unset.
+                          description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
                     encryption:
-                      description: Encryption before anything leaves the cluster.
+                      description: Encrypts the backup before it leaves the cluster.
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 deletionPolicy:
-                  description: What becomes of the backup when this object is deleted.
+                  description: Whether the backup is retained or deleted when this Snapshot is deleted.
                   type: string
                   enum:
                     - Retain
                     - Delete
                   default: Retain
                 verify:
-                  description: Is the backup read back whole and checked when it is complete? It can be set later, too.
+                  description: If true, the completed backup is read back in full and checked. Can also be set later.
                   type: boolean
                   default: false
                 rdb:
-                  description: Is the backup written as one RDB file, too, which Redis from 7.0 on and Valkey load? It can be set later, too.
+                  description: If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. Can also be set later.
                   type: boolean
                   default: false
               x-kubernetes-validations:
@@ -190,25 +190,25 @@ spec:
                   message: copyOf cannot be changed
                   fieldPath: .copyOf
                 - rule: "!has(self.backups) || !has(self.backups.volumeClaim) || !has(self.backups.s3)"
-                  message: backups lie either in volumeClaim or in s3
+                  message: backups must set only one of volumeClaim and s3
                   fieldPath: .backups
                 - rule: "((has(self.clusterName) ? self.clusterName : '') == '') != ((has(self.copyOf) ? self.copyOf : '') == '')"
-                  message: either clusterName or copyOf must be given
+                  message: exactly one of clusterName and copyOf must be set
                   fieldPath: .clusterName
                 - rule: "(has(self.copyOf) ? self.copyOf : '') == '' || (has(self.backups) && (has(self.backups.volumeClaim) || has(self.backups.s3)))"
-                  message: "a copy says in backups where it goes: volumeClaim or s3"
+                  message: "a copy requires a destination: set backups.volumeClaim or backups.s3"
                   fieldPath: .backups
             status:
-              description: What has become of the snapshot.
+              description: The observed state of the Snapshot.
               type: object
               properties:
                 observedGeneration:
-                  description: The generation of the spec that the status is about.
+                  description: The spec generation that this status is based on.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
-                  description: For display; the conditions decide.
+                  description: A summary for display. Use the conditions in automation.
                   type: string
                   enum:
                     - pending
@@ -217,22 +217,22 @@ spec:
                     - deleting
                     - failed
                 source:
-                  description: Who asked for it.
+                  description: "How the Snapshot was created: manually, on a schedule, or at cluster deletion."
                   type: string
                   enum:
                     - manual
                     - automated
                     - final
                 clusterName:
-                  description: The cluster that it is a backup of.
+                  description: The cluster that was backed up.
                   type: string
                   maxLength: 40
                 backups:
-                  description: Where the backup lies.
+                  description: The location of the backup.
                   type: object
                   properties:
                     volumeClaim:
-                      description: A volume, through its claim in the same namespace.
+                      description: Stores backups on a PersistentVolumeClaim in the same namespace.
                       type: object
                       required:
                         - name
@@ -244,12 +244,12 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         path:
-                          description: A folder in the volume; its root when unset.
+                          description: The folder on the volume. Defaults to the root of the volume.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                     s3:
-                      description: A bucket of S3, or of a store that speaks its protocol.
+                      description: Stores backups in a bucket of Amazon S3 or an S3-compatible object store.
                       type: object
                       required:
                         - bucket
@@ -261,12 +261,12 @@ spec:
                           maxLength: 255
                           pattern: ^[a-zA-Z0-9][-._a-zA-Z0-9]*$
                         prefix:
-                          description: What all names in the bucket begin with, without a slash.
+                          description: The prefix of all object names, without a leading or trailing slash.
                           type: string
                           maxLength: 512
                           pattern: ^([-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*)?$
                         endpoint:
-                          description: The URL of the store, such as https://minio.example:9000; AWS itself when unset.
+                          description: The URL of the object store, such as https://minio.example:9000. Defaults to Amazon S3.
                           type: string
                           maxLength: 1024
                           pattern: ^(https?://[^ /]+(/[^ ]*)?)?$
@@ -277,79 +277,79 @@ spec:
                           pattern: ^[-a-zA-Z0-9]*$
                           default: us-east-1
                         pathStyle:
-                          description: Is the bucket a part of the path, as many stores want it, and not of the host name?
+                          description: Use path-style URLs instead of putting the bucket in the host name. Many S3-compatible stores require this.
                           type: boolean
                           default: false
                         secretName:
-                          description: A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN if there is one. When unset the identity of the ServiceAccount counts.
+                          description: A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN. If unset, the identity of the ServiceAccount is used.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serviceAccountName:
-                          description: The ServiceAccount whose identity the store knows; when unset that of spec.serviceAccountName of the cluster.
+                          description: The ServiceAccount that authenticates to the object store. Defaults to spec.serviceAccountName of the cluster.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         caSecretName:
-                          description: A Secret with ca.crt, by which the certificate of the store is known.
+                          description: A Secret whose ca.crt verifies the certificate of the object store.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                         serverSideEncryption:
-                          description: "Encryption by the store: AES256 or aws:kms; what the bucket says when unset."
+                          description: "Server-side encryption: AES256 or aws:kms. Defaults to the setting of the bucket."
                           type: string
                           enum:
                             - ""
                             - AES256
                             - aws:kms
                         kmsKeyId:
-                          description: The key for aws:kms; that of the bucket when unset.
+                          description: The KMS key for aws:kms. Defaults to the key of the bucket.
                           type: string
                           maxLength: 2048
                     encryption:
-                      description: Encryption before anything leaves the cluster.
+                      description: Encrypts the backup before it leaves the cluster.
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the form of storage.encryption. Without it a backup cannot be read.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                 place:
-                  description: The same for people.
+                  description: The location of the backup in human-readable form.
                   type: string
                   maxLength: 1024
                 manifest:
-                  description: The object that names all others; with it the backup can be restored anywhere.
+                  description: The path of the manifest, which lists all files of the backup. Use it in restoreFrom.manifest to restore anywhere.
                   type: string
                   maxLength: 1024
                 rdb:
-                  description: The backup as an RDB file, below the same place.
+                  description: The path of the exported RDB file within the backup location.
                   type: string
                   maxLength: 1024
                 sizeBytes:
-                  description: Size of all parts.
+                  description: The total size of all parts in bytes.
                   type: integer
                   format: int64
                   minimum: 0
                 size:
-                  description: The same for people.
+                  description: The total size in human-readable form.
                   type: string
                   maxLength: 63
                 keys:
-                  description: Keys in all parts.
+                  description: The total number of keys in all parts.
                   type: integer
                   format: int64
                   minimum: 0
                 shards:
-                  description: The parts.
+                  description: The backup parts, one for each shard.
                   type: array
                   maxItems: 500
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
                   items:
-                    description: The part of one shard.
+                    description: The backup part of one shard.
                     type: object
                     required:
                       - name
@@ -357,47 +357,47 @@ spec:
                       - sizeBytes
                     properties:
                       name:
-                        description: The name, such as 0001.
+                        description: The name of the shard, such as 0001.
                         type: string
                         maxLength: 63
                       index:
-                        description: The entry of its log up to which the part goes.
+                        description: The index of the last log entry that the part includes.
                         type: integer
                         format: int64
                         minimum: 0
                       sizeBytes:
-                        description: Its size.
+                        description: The size of the part in bytes.
                         type: integer
                         format: int64
                         minimum: 0
                 cutSpreadMs:
-                  description: How far the moments lie apart at which the shards were cut, by their clocks.
+                  description: The time between the earliest and the latest shard checkpoint, in milliseconds, by the clocks of the shards.
                   type: integer
                   format: int64
                   minimum: 0
                 progressPercentage:
-                  description: How much of the work under way is done.
+                  description: The progress of the current task, in percent.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 100
                 startedAt:
-                  description: "When the work began. Of a copy that is complete: on the backup that it copies."
+                  description: The time when the backup started. A completed copy shows the time of the original backup.
                   type: string
                   maxLength: 64
                   format: date-time
                 completedAt:
-                  description: "When it was complete. Of a copy: the backup that it copies."
+                  description: The time when the backup completed. A copy shows the time of the original backup.
                   type: string
                   maxLength: 64
                   format: date-time
                 verifiedAt:
-                  description: When it was last read back and found whole.
+                  description: The time of the last successful verification.
                   type: string
                   maxLength: 64
                   format: date-time
                 conditions:
-                  description: The state of the object, one aspect each.
+                  description: The current conditions of the object.
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
@@ -414,32 +414,32 @@ spec:
                       - message
                     properties:
                       type:
-                        description: What it is about.
+                        description: The type of the condition.
                         type: string
                         maxLength: 64
                       status:
-                        description: Does it hold?
+                        description: Whether the condition is true.
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       observedGeneration:
-                        description: The generation of the spec that it was judged by.
+                        description: The spec generation that the condition is based on.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: The time when the status last changed.
                         type: string
                         maxLength: 64
                         format: date-time
                       reason:
-                        description: Why, as a word for programs.
+                        description: A machine-readable reason for the status.
                         type: string
                         maxLength: 128
                       message:
-                        description: Why, as a sentence for people.
+                        description: A human-readable explanation of the status.
                         type: string
                         maxLength: 4096
 {{- end }}

@@ -48,7 +48,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "A user of clusters: what it may do and its passwords."
+          description: A Redis user, with its permissions and passwords.
           required:
             - spec
           properties:
@@ -59,31 +59,31 @@ spec:
             metadata:
               type: object
             spec:
-              description: Who the user is and what it may do.
+              description: The desired state of the user.
               type: object
               required:
                 - accessString
                 - authenticationMode
               properties:
                 accessString:
-                  description: "What the user may do, in the language of ACL SETUSER: on ~* +@all."
+                  description: The permissions of the user in ACL SETUSER syntax, such as on ~* +@all.
                   type: string
                   maxLength: 4096
                   pattern: ^[^\x00-\x1f\x7f]*$
                 authenticationMode:
-                  description: How the user proves who it is.
+                  description: How the user authenticates.
                   type: object
                   required:
                     - type
                   properties:
                     type:
-                      description: "password: by one of the passwords. no-password: by its name alone."
+                      description: "password: with one of the listed passwords. no-password: with the user name alone."
                       type: string
                       enum:
                         - password
                         - no-password
                     passwords:
-                      description: One password, or two while one replaces the other.
+                      description: Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long.
                       type: array
                       maxItems: 2
                       x-kubernetes-list-type: atomic
@@ -108,22 +108,22 @@ spec:
                             pattern: ^[-._a-zA-Z0-9]+$
               x-kubernetes-validations:
                 - rule: "!self.accessString.matches('(?i)(^|[ (])([><#!]|(nopass|resetpass|reset)($|[ )]))')"
-                  message: "accessString must hold no password: no word that begins with > < # or !, no nopass, resetpass or reset; use authenticationMode"
+                  message: "accessString must not set passwords: remove nopass, resetpass, reset and rules that start with > < # or !, and use authenticationMode"
                   fieldPath: .accessString
                 - rule: (self.authenticationMode.type == 'password') == (self.authenticationMode.?passwords.orValue([]).size() > 0)
-                  message: authenticationMode.passwords must be given exactly when its type is password
+                  message: authenticationMode.passwords is required for type password and not allowed for type no-password
                   fieldPath: .authenticationMode
             status:
-              description: What has become of the user.
+              description: The observed state of the user.
               type: object
               properties:
                 observedGeneration:
-                  description: The generation of the spec that the status is about.
+                  description: The spec generation that this status is based on.
                   type: integer
                   format: int64
                   minimum: 0
                 phase:
-                  description: For display; the conditions decide.
+                  description: A summary for display. Use the conditions in automation.
                   type: string
                   enum:
                     - active
@@ -131,21 +131,21 @@ spec:
                     - deleting
                     - failed
                 accessString:
-                  description: The access string in its normal form.
+                  description: The normalized access string.
                   type: string
                   maxLength: 8192
                 passwordCount:
-                  description: Passwords in force.
+                  description: The number of applied passwords.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 2
                 minimumEngineVersion:
-                  description: The oldest engine version that understands the access string.
+                  description: The oldest engine version that supports the access string.
                   type: string
                   maxLength: 16
                 aclNames:
-                  description: The ACLs that name the user.
+                  description: The ACLs that include the user.
                   type: array
                   maxItems: 500
                   x-kubernetes-list-type: set
@@ -156,7 +156,7 @@ spec:
                     maxLength: 40
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 conditions:
-                  description: The state of the object, one aspect each.
+                  description: The current conditions of the object.
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
@@ -173,37 +173,37 @@ spec:
                       - message
                     properties:
                       type:
-                        description: What it is about.
+                        description: The type of the condition.
                         type: string
                         maxLength: 64
                       status:
-                        description: Does it hold?
+                        description: Whether the condition is true.
                         type: string
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       observedGeneration:
-                        description: The generation of the spec that it was judged by.
+                        description: The spec generation that the condition is based on.
                         type: integer
                         format: int64
                         minimum: 0
                       lastTransitionTime:
-                        description: When the status last changed.
+                        description: The time when the status last changed.
                         type: string
                         maxLength: 64
                         format: date-time
                       reason:
-                        description: Why, as a word for programs.
+                        description: A machine-readable reason for the status.
                         type: string
                         maxLength: 128
                       message:
-                        description: Why, as a sentence for people.
+                        description: A human-readable explanation of the status.
                         type: string
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$') && !self.metadata.name.contains('--')
-              message: the name must be 1 to 40 characters, lower-case letters, digits and single hyphens, begin with a letter and end with a letter or digit
+              message: the name must be 1 to 40 lower-case letters, digits and single hyphens, start with a letter and end with a letter or digit
 {{- end }}
 {{- if and .Values.crds.create (not (include "holdfast.crdToTakeOver" (list . "users.holdfast.dev"))) }}
 {{ include "users.holdfast.dev" . }}
