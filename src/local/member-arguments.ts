@@ -1,6 +1,6 @@
 /**
- * The command line of one member: the options that the operator would render for its pod, with the paths
- * and ports of this machine put over them.
+ * Builds the command line of a local member: the options that the operator would render for its pod, overridden with
+ * this machine's paths and ports.
  */
 import { fileURLToPath } from 'node:url';
 import { invariant } from '#base/invariant.ts';
@@ -22,21 +22,24 @@ import type { ClusterFiles } from './files.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { EXIT_WITH_PARENT, NODE_MAIN } from './programs.ts';
 
-/** Spares a member most of the time it takes to start: programs are compiled once, not by every process. */
+/**
+ * Node's compile cache saves most of a member's startup time, because code is compiled once instead of by every
+ * process.
+ */
 const COMPILE_CACHE =
   process.env['NODE_COMPILE_CACHE'] ??
   fileURLToPath(new URL('../../node_modules/.cache/holdfast', import.meta.url));
-/** As in the image: freed memory goes back to the system, and the arena has huge pages; the Dockerfile says why. */
+/**
+ * The same settings as in the image: freed memory returns to the system, and the arena uses huge pages. See the
+ * Dockerfile.
+ */
 const MALLOC = {
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
   MALLOC_MMAP_THRESHOLD_: '1048576',
   MALLOC_TRIM_THRESHOLD_: '16777216',
 };
 
-/**
- * Here all members are stopped at once: nobody is left to hand over to, and no client needs to be sent
- * elsewhere.
- */
+/** Local mode stops all members at once, so there is no switchover target and no client to redirect. */
 const QUICK_FAREWELL: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
 
 export interface MemberCommand {
@@ -45,7 +48,7 @@ export interface MemberCommand {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** @param extra options beyond what the manifest says, for tests and benchmarks. */
+/** @param extra options in addition to those from the manifest, for tests and benchmarks. */
 export function memberCommand(
   definition: ClusterDefinition,
   member: Member & { readonly ports: MemberPorts },
@@ -108,7 +111,7 @@ export function memberCommand(
   };
 }
 
-/** Room for keys in each data member, in bytes. */
+/** Returns the memory available for keys in each data member, in bytes. */
 export function keyMemoryBytes(definition: ClusterDefinition): number {
   return dataMemoryOf(definition).maxmemoryBytes;
 }
@@ -117,15 +120,18 @@ function memoryOf(definition: ClusterDefinition, member: Member) {
   const data = dataMemoryOf(definition);
   if (member.kind === 'data') return data;
   const resources = logResources(definition.spec);
-  invariant(!('refused' in resources), 'the definition was judged before');
+  invariant(!('refused' in resources), 'the definition was validated');
   const oldSpaceMib = logOldSpaceMib(parseQuantity(resources.limits.memory) ?? 0);
   return { maxmemoryBytes: data.maxmemoryBytes, oldSpaceMib, resources };
 }
 
-/** As in a pod. `nodeType` names a row of a table that only the chart has: here it is left out. */
+/**
+ * Computes a data member's memory as for a pod. `nodeType` is ignored, because only the Helm chart defines the node
+ * types.
+ */
 function dataMemoryOf({ spec }: ClusterDefinition) {
   const resources = dataResources({ ...spec, nodeType: '' }, {});
-  invariant(!('refused' in resources), 'the definition was judged before');
+  invariant(!('refused' in resources), 'the definition was validated');
   const limitBytes = parseQuantity(resources.limits.memory) ?? 0;
   const { maxmemoryBytes, oldSpaceMib } = planMemory(limitBytes, smallestStorageBytes(spec));
   return { maxmemoryBytes, oldSpaceMib, resources };

@@ -1,9 +1,9 @@
 /**
- * One member: the StatefulSet of one replica and the claim that it mounts.
+ * Builds the objects of one member: its single-replica StatefulSet and the claim that it mounts.
  *
- * Invariants: the hash is over the inputs, not over the template, and leaves out what is empty; so a
- * newer operator that renders the same inputs differently restarts nobody, and a new input that is unset
- * changes no hash. The pods pass Pod Security `restricted`.
+ * Invariants: the hash covers the inputs instead of the template, and omits empty values. A newer operator that renders
+ * the same inputs differently therefore restarts no member, and a new input that is unset changes no hash. The pods
+ * pass Pod Security `restricted`.
  */
 import type { Options } from '#node/config/options.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -40,29 +40,29 @@ import { nodeArguments } from './node-arguments.ts';
 import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
 import { startupProbe } from './startup-probe.ts';
 
-/** A time long enough to hand over (15 s), say MOVED (3 s), close and sync. */
+/** Long enough for a switchover (15 s), MOVED replies (3 s), closing and syncing. */
 const GRACE_SECONDS = 30;
-/** Name of the volume of the encryption key; by it an encrypted member is known. */
+/** Name of the encryption key's volume. Its presence identifies an encrypted member. */
 export const ENCRYPTION_VOLUME = 'encryption';
 export const CLIENT_TLS_VOLUME = 'client-tls';
 
-/** What was decided for one member, beside what its cluster's spec says. */
+/** The operator's decisions for one member, in addition to the cluster's spec. */
 export interface MemberChoices {
   readonly member: Member;
   /** Pinned in status; never empty. */
   readonly image: string;
-  /** '' when it has none. */
+  /** '' if the member has no zone. */
   readonly zone: string;
   readonly zoneSpread: ZoneSpread;
   /** From 1. */
   readonly claimGeneration: number;
   readonly resources: ContainerResources;
-  /** For log members: what a data member has; they hold no keys. */
+  /** A log member holds no keys and gets the same value as a data member. */
   readonly maxmemoryBytes: number;
   readonly oldSpaceMib: number;
 }
 
-/** Everything that a member's pod is made from. A change of any of it restarts the member. */
+/** All inputs of a member's pod. Changing any of them restarts the member. */
 export interface MemberInputs {
   readonly image: string;
   readonly zone: string;
@@ -72,7 +72,7 @@ export interface MemberInputs {
   readonly v8Options: readonly string[];
   readonly arguments: readonly string[];
   readonly clientTlsSecret: string;
-  /** '' where nothing is encrypted at rest. */
+  /** '' without encryption at rest. */
   readonly encryptionSecret: string;
   readonly port: number;
   readonly imagePullSecrets: MemoryClusterSpec['imagePullSecrets'];
@@ -104,8 +104,8 @@ export function memberInputs(context: ClusterContext, choices: MemberChoices): M
 }
 
 /**
- * The options of the node process that a cluster decides; all others keep their defaults. One that is added
- * later has to be left out where it has its default, or an upgrade of the operator restarts every pod.
+ * Returns the node options that the cluster determines; all others keep their defaults. An option that is added later
+ * must be omitted when it has its default value, or an operator upgrade restarts every pod.
  */
 export function nodeOptions(context: ClusterContext, choices: MemberChoices): Partial<Options> {
   const { name, namespace, spec } = context;
@@ -125,7 +125,7 @@ export function nodeOptions(context: ClusterContext, choices: MemberChoices): Pa
     cluster: name,
     namespace,
     kind: member.kind,
-    // With Preferred the scheduler may have chosen another zone; the operator knows, the member does not.
+    // With Preferred, the scheduler may choose another zone, which only the operator knows.
     zone: zoneSpread === 'Required' ? zone : '',
     dataDir: PATHS.data,
     clientPort: spec.port,
@@ -151,7 +151,7 @@ export function inputsHash(inputs: MemberInputs): string {
   return contentHash(inputs);
 }
 
-/** The StatefulSet of one replica; none while the cluster is suspended. */
+/** Builds the member's StatefulSet with one replica, or zero while the cluster is suspended. */
 export function memberStatefulSet(
   context: ClusterContext,
   member: Member,
@@ -173,7 +173,7 @@ export function memberStatefulSet(
       replicas: spec.suspend ? 0 : 1,
       serviceName: nodesServiceName(name),
       podManagementPolicy: 'Parallel',
-      // The operator evicts the pod when it is its turn.
+      // The operator evicts the pod when the rollout reaches it.
       updateStrategy: { type: 'OnDelete' },
       revisionHistoryLimit: 1,
       selector: { matchLabels: selector },
@@ -238,7 +238,7 @@ function container(inputs: MemberInputs): object {
       port(PORT_NAMES.admin, ADMIN_PORT),
     ],
     startupProbe: startupProbe(METRICS_PORT),
-    // /livez never asks for a quorum or a loaded keyspace.
+    // /livez does not require a quorum or a loaded keyspace.
     livenessProbe: probe('/livez', { periodSeconds: 10, failureThreshold: 3 }),
     readinessProbe: probe('/readyz', { periodSeconds: 1, failureThreshold: 6 }),
     volumeMounts: [
@@ -259,7 +259,9 @@ function probe(path: string, times: object): object {
   return { httpGet: { path, port: PORT_NAMES.metrics }, timeoutSeconds: 5, ...times };
 }
 
-/** What a claim says about its data, so that nothing depends on the status of a restored object. */
+/**
+ * The details that a claim records about its data, so that nothing depends on the status of a restored MemoryCluster.
+ */
 export interface ClaimChoices {
   readonly member: Member;
   /** From 1. */
@@ -267,7 +269,7 @@ export interface ClaimChoices {
   /** A quantity. */
   readonly size: string;
   readonly clusterId: string;
-  /** '' until the member has told it. */
+  /** '' until the member has reported it. */
   readonly memberId: string;
   /** '' when the member has no zone. */
   readonly zone: string;

@@ -1,22 +1,24 @@
 /**
- * Who votes in a shard, brought to who should: the next step, decided from what its members say. Pure; the operator
- * and local mode both go by it, one step at a time, and look again.
+ * Decides the next membership change that brings a shard's voters to the desired set, from the members' statuses. The
+ * functions are pure. The operator and local mode both perform one step and then observe again.
  *
- *   empty disk → join → add-learner → (catches up) → promote → remove the memberId that it takes the place of
+ *   empty disk → join → add-learner → (catches up) → promote → remove the memberId that it replaces
  *
- * A shard that is to have other members goes the same way: who is new joins as an empty disk, and for each that has its
- * vote one goes that is to leave, the leader last, after another leads. So there are never fewer voters than asked for.
+ * Scaling works the same way: a new member joins with an empty disk, and after each promotion one leaving member is
+ * removed. The leader is removed last, after a switchover. There are therefore never fewer voters than desired.
  *
  * Invariants:
- * - a member's name stays, its memberId does not: an old one is removed only when the new one of that name is a
- *   voter by committed config, and never while it may be the one of a member that just does not answer;
- * - every step names the config index and term that it was planned from, and the next waits until it is committed;
- * - no step makes the shard depend on voters that are not in touch: then it waits, and says so. A shard that lost
- *   its majority is a person's business;
- * - nobody who is in touch is sent away unless one more may fail after that, and a data member that stays can serve.
+ * - A member keeps its name, but its memberId can change. An old memberId is removed only after the new one with that
+ *   name is a voter in the committed configuration, and never while it may belong to a member that is merely
+ *   unreachable.
+ * - Every step names the config index and term that it was planned from, and the next step waits until it is committed.
+ * - No step makes the shard depend on unreachable voters; it waits and reports the reason instead. A shard that lost
+ *   its majority needs an administrator.
+ * - A reachable member is removed only if the shard can tolerate one more failure afterward, and a remaining data
+ *   member can serve.
  */
 
-/** What of a member's status matters here. */
+/** The fields of a member's status that membership planning needs. */
 export interface SeatStatus {
   readonly memberId: string;
   readonly formed: boolean;
@@ -30,7 +32,7 @@ export interface SeatStatus {
   readonly configIndex: number;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** What a leader knows of the others; members of an earlier version do not say. */
+  /** The leader's view of the other members. Members of an earlier version omit it. */
   readonly followers?: readonly SeatFollower[];
 }
 
@@ -41,13 +43,13 @@ export interface SeatFollower {
   readonly lostLog: boolean;
 }
 
-/** A member of the shard, and what it says; null when it does not answer. */
+/** A named member of the shard and its status, which is null if it does not respond. */
 export interface Seat {
   readonly name: string;
   readonly status: SeatStatus | null;
-  /** Absent: `data`. Only such a member can serve. */
+  /** Defaults to `data`. Only a data member can serve clients. */
   readonly kind?: 'data' | 'log';
-  /** The shard is to do without it. */
+  /** True if the member is to be removed from the shard. */
   readonly leaving?: boolean;
 }
 
@@ -58,26 +60,26 @@ export interface FirstVoters {
 
 export interface MembershipChangeStep {
   readonly step: 'change';
-  /** Name of the leader, who is to be asked. */
+  /** Name of the leader, which receives the request. */
   readonly leader: string;
   readonly change: 'add-learner' | 'promote' | 'remove';
   readonly memberId: string;
-  /** Name of the member that it concerns; '' when nobody knows it any more. */
+  /** Name of the affected member; '' if it is no longer known. */
   readonly member: string;
   readonly configIndex: number;
   readonly term: number;
 }
 
 export type MembershipStep =
-  /** Whoever answers is a voter, and nobody else is that should not be. */
+  /** Every member that responds is a voter, and there is no unwanted voter. */
   | { readonly step: 'settled' }
-  /** Nobody leads, by what the members say: nothing can be changed, and nothing is known for sure. */
+  /** No member reports being the leader, so nothing can be changed and the configuration is uncertain. */
   | { readonly step: 'leaderless' }
   | { readonly step: 'wait'; readonly why: string }
-  /** Give this empty disk the bootstrap record, by which it joins. */
+  /** Send the bootstrap record to this member with an empty disk, so that it joins. */
   | { readonly step: 'join'; readonly member: string }
   | MembershipChangeStep
-  /** The leader is to leave: have `member` lead before. */
+  /** The leader is to be removed, so first switch over to `member`. */
   | {
       readonly step: 'hand-over';
       readonly leader: string;
@@ -86,7 +88,7 @@ export type MembershipStep =
       readonly configIndex: number;
       readonly term: number;
     }
-  /** Tell this member to give up its memberId and start anew with an empty disk. */
+  /** Make this member archive its data, give up its memberId and restart with an empty disk. */
   | {
       readonly step: 'set-aside';
       readonly member: string;
@@ -116,11 +118,11 @@ export function nextMembershipStep(record: FirstVoters, seats: readonly Seat[]):
   );
 }
 
-/** Who is where, by the configuration that the shard goes by. */
+/** The members that have left or not yet joined, according to the shard's current configuration. */
 export interface Seating {
-  /** Members that are to leave and count for nothing any more: what is theirs can go. */
+  /** Leaving members that are no longer in the configuration. Their resources can be deleted. */
   readonly departed: readonly string[];
-  /** Members that the shard is to have and never had. */
+  /** Desired members that have never been voters. */
   readonly newcomers: readonly string[];
 }
 
@@ -137,7 +139,7 @@ function hasConfig(seat: Seat): seat is AnsweringSeat {
   return seat.status !== null && seat.status.voters.length > 0;
 }
 
-/** The member that leads by what the members say, of whatever kind; the newest term wins. */
+/** Returns the member of any kind that reports being the leader with a lease. The newest term wins. */
 export function leaderAmong(seats: readonly Seat[]): AnsweringSeat | null {
   let found: AnsweringSeat | null = null;
   for (const seat of seats) {
@@ -152,7 +154,7 @@ export interface AnsweringSeat extends Seat {
   readonly status: SeatStatus;
 }
 
-/** One look at a shard that has a leader and a committed config. */
+/** Plans from one observation of a shard that has a leader and a committed configuration. */
 class Planner {
   readonly #record: FirstVoters;
   readonly #seats: readonly Seat[];
@@ -199,7 +201,10 @@ class Planner {
       const thinksItIsIn = status.voters.includes(memberId) || status.learners.includes(memberId);
       const removed = thinksItIsIn && !this.#isMember(memberId);
       if (lost && !this.#canGoOn(this.#voters)) {
-        return { step: 'wait', why: `${name} lost its log, and too few others are in touch` };
+        return {
+          step: 'wait',
+          why: `${name} lost its log, and too few other voters are reachable`,
+        };
       }
       if (!lost && !removed) continue;
       const reason = removed ? 'removed' : 'lost-log';
@@ -208,7 +213,7 @@ class Planner {
     return null;
   }
 
-  /** A learner whose disk was lost before it was promoted, or that is not wanted any more. */
+  /** Removes a learner whose disk was lost before its promotion, or that is no longer desired. */
   removeLearner(): MembershipStep | null {
     const gone = this.#learners.find((memberId) => {
       const seat = this.#seatOf(memberId);
@@ -218,7 +223,7 @@ class Planner {
     return gone === undefined ? null : this.#change('remove', gone, this.#nameOf(gone));
   }
 
-  /** A voter whose place another memberId has taken, which votes by now. */
+  /** Removes a voter whose replacement memberId is now a voter. */
   removeVoter(): MembershipStep | null {
     const gone = this.#voters.find((memberId) => {
       const seat = this.#seatOf(memberId);
@@ -229,15 +234,12 @@ class Planner {
     if (gone === undefined) return null;
     const name = this.#nameOf(gone);
     if (!this.#canGoOn(this.#voters.filter((voter) => voter !== gone))) {
-      return { step: 'wait', why: `too few voters are in touch to remove ${gone} of ${name}` };
+      return { step: 'wait', why: `too few voters are reachable to remove ${gone} of ${name}` };
     }
     return this.#change('remove', gone, name);
   }
 
-  /**
-   * One of those that are to leave, as soon as there are more voters than asked for: first who is not in touch anyway,
-   * the leader last.
-   */
+  /** Removes one leaving voter once there are more voters than desired: unreachable ones first, the leader last. */
   sendAway(): MembershipStep | null {
     const [gone] = this.#leaving().toSorted((one, other) => this.#turn(one) - this.#turn(other));
     if (gone === undefined || this.#voters.length <= this.#wanted.length) return null;
@@ -257,7 +259,7 @@ class Planner {
     return { step: 'hand-over', leader, member: heir.name, memberId, configIndex, term };
   }
 
-  /** Why somebody who is to leave still votes, when nothing can be done about it now. */
+  /** Explains why a leaving member still votes, if nothing can be done about it now. */
   whoStays(): MembershipStep | null {
     const [stays] = this.#leaving();
     if (stays === undefined) return null;
@@ -265,8 +267,8 @@ class Planner {
     const awaited = this.#wanted.filter(({ status }) => !this.#votes(status?.memberId ?? ''));
     const why =
       awaited.length > 0
-        ? `${name} stays until ${awaited.map((seat) => seat.name).join(', ')} can take its place`
-        : `${name} stays: too few others are in touch`;
+        ? `${name} stays until ${awaited.map((seat) => seat.name).join(', ')} can replace it`
+        : `${name} stays: too few other voters are reachable`;
     return { step: 'wait', why };
   }
 
@@ -285,12 +287,14 @@ class Planner {
 
   newcomers(): readonly string[] {
     const known = new Set(this.#voters.map((id) => this.#seatOf(id)));
-    // Only a leader can name all voters: without one, whoever seems new may have the place of one that was lost.
+    // Only a leader can name all voters. Without one, a member that seems new may be replacing a lost voter.
     if (known.has(null)) return [];
     return this.#wanted.filter((seat) => !known.has(seat)).map(({ name }) => name);
   }
 
-  /** A learner that has the log. With one more voter a majority may need one more, so all that counts is live. */
+  /**
+   * Promotes a learner that has caught up. An extra voter may raise the majority, so enough voters must be reachable.
+   */
   promote(): MembershipStep | null {
     const waiting = this.#answering.filter(({ status }) =>
       this.#learners.includes(status.memberId),
@@ -303,18 +307,18 @@ class Planner {
       if (this.#canGoOn([...this.#voters, memberId])) {
         return this.#change('promote', memberId, ready.name);
       }
-      return { step: 'wait', why: `too few voters are in touch to promote ${ready.name}` };
+      return { step: 'wait', why: `too few voters are reachable to promote ${ready.name}` };
     }
-    // others may join meanwhile
+    // Other members may join in the meantime.
     const [behind] = waiting;
     if (behind === undefined) return null;
     const next = this.addLearner() ?? this.join();
-    return next ?? { step: 'wait', why: `${behind.name} catches up` };
+    return next ?? { step: 'wait', why: `${behind.name} is catching up` };
   }
 
   /**
-   * A disk that has the bootstrap record and is not known to the shard. While its member is still opening its log it
-   * names no voters: then it may as well be one that was removed.
+   * Adds a member that has the bootstrap record but is not in the configuration. A member that is still opening its log
+   * reports no voters. It is skipped, because it might be a removed member.
    */
   addLearner(): MembershipStep | null {
     const joined = this.#answering.find(
@@ -325,7 +329,7 @@ class Planner {
     return this.#change('add-learner', joined.status.memberId, joined.name);
   }
 
-  /** An empty disk that is none of the first voters'. */
+  /** Joins a member with an empty disk that is not one of the first voters. */
   join(): MembershipStep | null {
     const empty = this.#answering.find(
       ({ status, leaving = false }) =>
@@ -350,7 +354,7 @@ class Planner {
     return this.#voters.includes(memberId) || this.#learners.includes(memberId);
   }
 
-  /** Would `voters` have a majority that is in touch and has the log, also without `spare` of them? */
+  /** True if a majority of `voters` is reachable and caught up, even after `spare` more failures. */
   #canGoOn(voters: readonly string[], spare = 0): boolean {
     const live = voters.filter((memberId) => this.#isLive({ memberId }));
     return live.length - spare > voters.length / 2;
@@ -369,12 +373,12 @@ class Planner {
     return this.#voters.includes(memberId);
   }
 
-  /** Members that the shard is to have. */
+  /** The desired members of the shard. */
   get #wanted(): readonly Seat[] {
     return this.#seats.filter(({ leaving = false }) => !leaving);
   }
 
-  /** Voters that are to leave, the last ones of the shard first. */
+  /** Returns the leaving voters, in reverse member order. */
   #leaving(): readonly string[] {
     const place = (id: string): number =>
       this.#seats.findIndex((seat) => seat === this.#seatOf(id));
@@ -388,7 +392,7 @@ class Planner {
     return this.#isLive({ memberId }) ? 1 : 0;
   }
 
-  /** Where `memberId` sits or sat; null when that is not known, or there is no such member any more. */
+  /** Returns the member that has or had `memberId`; null if that is unknown or the member no longer exists. */
   #seatOf(memberId: string): Seat | null {
     const sits = this.#seats.find(({ status }) => status?.memberId === memberId);
     if (sits !== undefined) return sits;
@@ -396,12 +400,12 @@ class Planner {
     return this.#seats.find((seat) => seat.name === name) ?? null;
   }
 
-  /** Somebody else answers from where `memberId` was. */
+  /** True if the member now responds with a different memberId. */
   #isTaken({ status }: Seat, memberId: string): boolean {
     return status !== null && status.memberId !== memberId;
   }
 
-  /** Whoever is to be a member answers and votes: any other memberId is one too many. */
+  /** True if every desired member responds and votes, so that any other memberId is surplus. */
   #allVote(): boolean {
     return this.#wanted.every(
       ({ status }) => status !== null && this.#voters.includes(status.memberId),

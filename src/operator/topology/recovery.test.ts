@@ -45,7 +45,7 @@ function other(slots: readonly string[], moving = false): Seen {
   return shard([], { name: '0002', primary: { name: 's-9', status } });
 }
 
-test('an order names shard, member and last entry, by the member’s name or its memberId', () => {
+test('a recovery request names the shard, the last entry, and the member by name or memberId', () => {
   const request = {
     clusterId: 'id',
     shard: '0001',
@@ -58,7 +58,7 @@ test('an order names shard, member and last entry, by the member’s name or its
   expect(planRecovery('0001/a1:100', [LOST], [])).toEqual({ member: 's-1', request });
 });
 
-test('an order that does not fit is refused with words', () => {
+test('an invalid recovery request is refused with a reason', () => {
   const refused = (argument: string, seen = LOST): unknown => planRecovery(argument, [seen], []);
   expect(refused('')).toEqual({ refused: 'nothing is not SHARD/MEMBER:INDEX' });
   expect(refused('0001')).toEqual({ refused: '0001 is not SHARD/MEMBER:INDEX' });
@@ -79,12 +79,12 @@ test('an order that does not fit is refused with words', () => {
   });
 });
 
-test('an order whose success nobody heard of is done', () => {
+test('a recovery that succeeded without a response is reported as done', () => {
   const led = { memberId: 'a1', leader: 'a1', lease: true, term: 2 ** 40, voters: ['a1'] };
   expect(planRecovery('0001/s-1:100', [shard([member('s-1', led)])], [])).toEqual({ isDone: true });
 });
 
-test('the shard goes on with the slots that it had and no other has, whatever its log says', () => {
+test('the shard continues with the slots that it had and no other shard owns, regardless of its log', () => {
   const slotsBeside = (seen: Seen, before: Parameters<typeof planRecovery>[2] = []): unknown => {
     const plan = planRecovery('0001/s-1:100', [LOST, seen], before);
     return 'request' in plan ? plan.request.slots : plan;
@@ -98,7 +98,7 @@ test('the shard goes on with the slots that it had and no other has, whatever it
   expect(slotsBeside(gone, [{ name: '0002', slots: ['5000-16383'] }])).toEqual([[0, 4999]]);
   const unformed = shard([], { name: '0002', record: undefined });
   expect(slotsBeside(unformed)).toEqual([[0, 16383]]);
-  // while not all is known it has what it had, by its log or by the last word of its primary
+  // While some owners are unknown, the shard keeps the slots from its log and from its primary's last status.
   const half = shard([member('s-1', { memberId: 'a1', slots: ['0-9', '20'] })]);
   const before = [{ name: '0001', slots: ['20-29'] }];
   const plan = planRecovery(
@@ -116,7 +116,7 @@ test('the shard goes on with the slots that it had and no other has, whatever it
   });
 });
 
-test('whoever has most of the log is named first, with what is to be typed', () => {
+test('the survivor with the newest log is listed first, with the command to run', () => {
   const five = { voters: ['a1', 'b2', 'c3', 'd4', 'e5'] };
   const left = shard([
     member('s-1', { ...five, memberId: 'a1', lastTerm: 2, lastIndex: 300 }),

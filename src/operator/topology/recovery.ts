@@ -1,9 +1,10 @@
 /**
- * A shard that lost its majority for good: who is left of it, and what an order says that has it go on with one of
- * them. Pure; the operator and local mode both go by it.
+ * Plans the recovery of a shard that has permanently lost its majority: finds the surviving members, and validates a
+ * request to continue with one of them. The functions are pure, and both the operator and local mode use them.
  *
- * Only a person knows that the others will not come back, so nothing of this happens without an order. It names
- * shard, member and the last entry of that member's log, as they are shown here: a wrong or an old one fits nobody.
+ * Only an administrator can know that the other members will not return, so recovery never starts without a request.
+ * The request names the shard, the member and the last entry of that member's log, as reported here, so a wrong or
+ * stale request matches no member.
  */
 import { generationOf } from '#base/generation.ts';
 import { andMore } from '#api/truncated-list.ts';
@@ -18,9 +19,9 @@ export interface Survivor {
 }
 
 export interface Remainder {
-  /** So many votes there were. */
+  /** The number of voters in the last known configuration. */
   readonly voters: number;
-  /** Those that answer, whoever has most of the log first. */
+  /** The voters that respond, with the newest log first. */
   readonly survivors: readonly Survivor[];
   /** Members that cannot open their data, each with its error code. */
   readonly damaged: readonly string[];
@@ -28,7 +29,7 @@ export interface Remainder {
 
 type LostShard = Pick<ShardView, 'name' | 'record' | 'formation' | 'members' | 'primary'>;
 
-/** Null while the shard has a leader, or could elect one, and before it is formed. */
+/** Returns the survivors of a shard without a majority. Null if it has a leader, could elect one, or is not formed. */
 export function remainderOf({ record, formation, members }: LostShard): Remainder | null {
   if (record === undefined || formation.step !== 'formed') return null;
   if (leaderAmong(members) !== null) return null;
@@ -47,14 +48,14 @@ export function remainderOf({ record, formation, members }: LostShard): Remainde
     : { voters: voters.length, survivors, damaged };
 }
 
-/** As members judge whose log is newer. */
+/** Sorts by newest log, as Raft compares logs in an election. */
 function byLog({ status: one }: Survivor, { status: other }: Survivor): number {
   return (other.lastTerm ?? 0) - (one.lastTerm ?? 0) || other.lastIndex - one.lastIndex;
 }
 
 /**
- * Who is left and what can be done, for a person who has to choose; to stand behind the name of the shard.
- * @param order how the shard is told to go on with whom the argument names, as it has to be typed
+ * Describes the survivors and the administrator's options, as text that follows the shard's name.
+ * @param order returns the command that requests a recovery with the given argument.
  */
 export function describeRemainder(
   { voters, survivors, damaged }: Remainder,
@@ -75,7 +76,7 @@ export function describeRemainder(
   const choice =
     damaged.length > 0
       ? 'Bring back the members that are missing, or put back a copy of the damaged files. Otherwise the shard can continue with one intact member, and loses the writes that this member lacks.'
-      : 'It goes on by itself when the others are back. Only if they are lost for good: it can go on with one of these alone, and loses what that one has not got.';
+      : 'It recovers automatically when the other voters return. Only if they are permanently lost, force it to continue with one surviving member. It then loses the writes that this member lacks.';
   return `${lost}: of ${voters} voters there is only ${andMore(logs)}. ${choice} For ${best.name}: ${order(argumentFor(shard, best))}`;
 }
 
@@ -86,15 +87,15 @@ function argumentFor(shard: string, { name, status }: Survivor): string {
 export type RecoveryPlan =
   | { readonly member: string; readonly request: Omit<RecoverRequest, 'orderedMs'> }
   | { readonly isDone: true }
-  /** It can never be done as it was said. */
+  /** The request is invalid and can never succeed. */
   | { readonly refused: string }
-  /** Not now. */
+  /** The request must wait. */
   | { readonly waitsFor: string };
 
 /**
- * What an order comes to.
+ * Validates a recovery request and returns the action to take.
  * @param argument `<shard>/<member or memberId>:<index of its last entry>`
- * @param before who owned what at an earlier look
+ * @param before the slots that each shard owned in an earlier reconcile.
  */
 export function planRecovery(
   argument: string,
@@ -111,16 +112,17 @@ export function planRecovery(
   if (named === undefined) return { refused: `shard ${shardName} has no member ${who}` };
   const remainder = remainderOf(shard);
   if (remainder === null) {
-    // nobody may have heard that it went well
+    // The recovery may have succeeded even though its response was lost.
     const { status } = named;
     const isDone = status?.leader === status?.memberId && generationOf(status?.term ?? 0) > 0;
     return isDone ? { isDone } : { refused: `shard ${shardName} has not lost its majority` };
   }
   const survivor = remainder.survivors.find(({ name }) => name === named.name);
-  if (survivor === undefined) return { refused: `${named.name} is not left of shard ${shardName}` };
+  if (survivor === undefined)
+    return { refused: `${named.name} is not a surviving voter of shard ${shardName}` };
   const { memberId, clusterId, lastIndex, lastTerm, version } = survivor.status;
   if (lastTerm === undefined) {
-    return { refused: `${named.name} runs version ${version}, which cannot go on alone` };
+    return { refused: `${named.name} runs version ${version}, which does not support recovery` };
   }
   if (lastIndex !== Number(index)) {
     return { refused: `the last entry of ${named.name} is ${lastIndex}, not ${index}` };

@@ -1,6 +1,6 @@
 /**
- * A shard that gets other members, step by step, as a model: whatever fails on the way and whenever the wish changes,
- * it keeps what it needs, and it gets there.
+ * Tests membership changes against a model of a shard. Whatever fails and whenever the desired shape changes, the shard
+ * keeps its majority and reaches that shape.
  */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
@@ -25,7 +25,7 @@ function membersOf(counts: Counts): readonly Member[] {
   return shardMembers('shop', '0001', memberCounts(counts));
 }
 
-/** A shard whose log is one configuration, and whose members do at once what they are told. */
+/** A model of a shard with a single configuration, whose members apply every request immediately. */
 class Shard {
   readonly processes = new Map<string, Process>();
   readonly steps: string[] = [];
@@ -50,7 +50,7 @@ class Shard {
     this.record = { voters };
   }
 
-  /** One look: StatefulSets are made and taken away, and one step is taken. Returns whether there is more to do. */
+  /** Runs one reconcile: creates and deletes StatefulSets and performs one step. Returns true if work remains. */
   look(): boolean {
     this.#start();
     const seats = this.seats();
@@ -81,7 +81,7 @@ class Shard {
     }
   }
 
-  /** Somebody who can leads, if anybody can. */
+  /** Elects a new leader if the current one is down and a majority is up. */
   elect(): void {
     const leads = this.processOf(this.leader);
     if (leads?.up === true) return;
@@ -206,7 +206,7 @@ test.each<[string, Counts, Counts, readonly string[]]>([
   expect(shard.steps.map((step) => step.replaceAll('shop-0001-', ''))).toEqual(expected);
 });
 
-test('a primary that is to leave hands over first, and goes last', () => {
+test('a leaving primary switches over first and is removed last', () => {
   const shard = new Shard(shape(3));
   const primary = shard.voters[2];
   shard.leader = primary;
@@ -221,7 +221,7 @@ test('a primary that is to leave hands over first, and goes last', () => {
   ]);
 });
 
-test('nobody goes while the member that stays cannot serve, and it is said', () => {
+test('no member is removed while the remaining data member cannot serve, and the reason is reported', () => {
   const shard = new Shard(shape(1));
   shard.wanted = membersOf(shape(0));
   const [first, second] = shard.voters;
@@ -238,7 +238,7 @@ test('nobody goes while the member that stays cannot serve, and it is said', () 
   finish(shard);
 });
 
-test('every shape comes to be from every other, also when the wish changes and members fail on the way', () => {
+test('every shape is reachable from every other, even if the desired shape changes and members fail', () => {
   const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
   const random = new Prng(seed);
   const any = (): Counts => shape(random.below(6), [3, 5, 7][random.below(3)]);
@@ -250,7 +250,7 @@ test('every shape comes to be from every other, also when the wish changes and m
         const before = shard.voters.length;
         const all = [...shard.processes.values()];
         for (const one of all) one.up = true;
-        // fewer fail than a majority can do without
+        // At most one member fails, so a majority remains.
         if (random.below(3) === 0) all[random.below(all.length)].up = false;
         shard.elect();
         shard.look();

@@ -4,7 +4,7 @@ import { type MovingShard, ownersOf, planResharding, unownedSlots } from './resh
 
 const STILL: MovesStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 
-/** A shard whose primary says this. */
+/** Returns a shard whose primary reports these slots and migrations. */
 function shard(
   name: string,
   slots: readonly string[],
@@ -24,7 +24,7 @@ const MOVING: MovesStatus['moving'] = {
   state: 'deciding',
 };
 
-test('a slice that its source has let go and its target has not got yet is the target’s', () => {
+test("a slice that its source has released but its target does not own yet counts as the target's", () => {
   const source = shard('1', ['0-8191'], { moving: MOVING });
   const owners = ownersOf([source, shard('2', ['9001-16383'])]);
   expect(owners?.[1].slots).toEqual([
@@ -35,15 +35,15 @@ test('a slice that its source has let go and its target has not got yet is the t
   expect(ownersOf([before, shard('2', ['9001-16383'])])?.[1].slots).toEqual([[9001, 16_383]]);
 });
 
-test('while it is not known who owns what nobody is told anything', () => {
+test('no goals are sent while the slot owners are unknown', () => {
   const silent = shard('2', [], {}, { primary: undefined, serves: false });
   const nothing = { goals: new Map(), slotsToGo: null, empty: [], trouble: '' };
   expect(planResharding([shard('1', ['0-16383']), silent], 1)).toEqual(nothing);
-  // seen between two looks at a slice
+  // A slice migrated between the status requests to the two shards.
   expect(planResharding([shard('1', ['0-8191']), shard('2', ['8193-16383'])], 1)).toEqual(nothing);
 });
 
-test('nothing moves to a shard that does not serve, or has older users', () => {
+test('no slots migrate to a shard that is not serving or has older settings', () => {
   const whole = shard('1', ['0-16383']);
   expect(planResharding([whole, shard('2', [])], 1).goals.size).toBe(1);
   for (const [late, revision] of [
@@ -57,26 +57,26 @@ test('nothing moves to a shard that does not serve, or has older users', () => {
   }
 });
 
-test('who was told to give away what he is to keep by now is told so', () => {
+test('an obsolete migration goal is cleared', () => {
   const told = shard('1', ['0-8191'], { slotsToGo: 100 });
   expect(planResharding([told, shard('2', ['8192-16383'])], 1).goals).toEqual(new Map([['1', []]]));
 });
 
-test('a shard that is to go is empty when nothing comes to it either', () => {
+test('a leaving shard is empty only if it is not importing slots either', () => {
   const whole = shard('1', ['0-16383']);
   const leaving = { leaving: true };
   expect(planResharding([whole, shard('2', [], {}, leaving)], 1).empty).toEqual(['2']);
   expect(planResharding([whole, shard('2', [], { importing: 1 }, leaving)], 1).empty).toEqual([]);
 });
 
-test('why slots do not move on is told', () => {
+test('the reason for a failed migration is reported', () => {
   const failed = shard('1', ['0-16383'], { lastFailure: { reason: 'shard 2 is full', agoMs: 1 } });
   expect(planResharding([failed, shard('2', [])], 1).trouble).toBe(
     'shard 1 tries again: shard 2 is full',
   );
 });
 
-test('slots are nobody’s only when they were so before', () => {
+test('slots count as unowned only if they were also unowned in the previous status', () => {
   const [one, two] = [shard('1', ['0-99']), shard('2', ['200-16383'])];
   const before = (slots: string) => [
     { name: '1', slots: [slots] },
@@ -86,12 +86,12 @@ test('slots are nobody’s only when they were so before', () => {
   expect(unownedSlots([one, two], before('0-99'))).toEqual([[100, 199]]);
   expect(unownedSlots([one, two], before('0-149'))).toEqual([[150, 199]]);
   expect(unownedSlots([one, two], [])).toBeNull();
-  // its source has forgotten it, and its target waits for the word of its log
+  // The source has dropped the slice, and the target is waiting for its log to commit it.
   const coming = shard('2', ['200-16383'], { importing: 100 });
   expect(unownedSlots([one, coming], before('0-99'))).toBeNull();
 });
 
-test('while nothing may move primaries are told to stop, and no shard is taken away', () => {
+test('during a pause, migration goals are cleared and no shard is removed', () => {
   const told = shard('1', ['0-16383'], { slotsToGo: 100 });
   const empty = shard('3', [], {}, { leaving: true });
   expect(planResharding([told, shard('2', []), empty], 1, 'a backup is made')).toEqual({

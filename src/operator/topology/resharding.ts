@@ -1,6 +1,7 @@
 /**
- * How slots come to be where they should be: what each shard's primary is to give away, decided anew at each look from
- * what the shards' logs say. The primaries move the slots; who asks them may end at any moment. Pure.
+ * Plans resharding: computes the slots that each shard's primary must migrate, from the ownership in the shards' logs.
+ * Every reconcile recomputes the plan. The primaries run the migrations, so the caller may crash at any time. The
+ * functions are pure.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { MovesStatus } from '#admin-client/wire.ts';
@@ -12,17 +13,17 @@ import { parseSlotRange, type SlotRange } from './slots.ts';
 export type MovingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
 
 export interface Resharding {
-  /** By shard, what its primary is to be told: all that it gives away. */
+  /** The complete migration goal to send to each shard's primary, by shard name. */
   readonly goals: ReadonlyMap<string, readonly Gift[]>;
-  /** Slots that are not yet where they should be; null: not known now. */
+  /** The number of slots that still have to migrate; null if it is currently unknown. */
   readonly slotsToGo: number | null;
-  /** Shards that are empty and are to go. */
+  /** Leaving shards that are empty. */
   readonly empty: readonly string[];
-  /** What it waits for, or what went wrong, in words; '' when nothing is in the way. */
+  /** A message about what resharding waits for or what failed; '' if nothing blocks it. */
   readonly trouble: string;
   /**
-   * Given when it has to be decided anew which shard is to have which slots: by `divide`, with what their keys take. It
-   * is to be kept, and known here before slots move.
+   * Set if a new slot assignment must be computed by `divide`, from the slot sizes. The caller must store the result
+   * and pass it in before any slot migrates.
    */
   readonly toDivide?: readonly Owner[];
 }
@@ -30,8 +31,8 @@ export interface Resharding {
 const SETTLED: Resharding = { goals: new Map(), slotsToGo: 0, empty: [], trouble: '' };
 
 /**
- * Who owns what by the shards' logs; null while one of them has no primary that says so. A slice that its source has
- * let go and its target has not got yet counts as the target's.
+ * Returns the slot owners according to the shards' logs, or null while any shard has no primary. A slice that its
+ * source has released but its target does not own yet counts as the target's.
  */
 export function ownersOf(shards: readonly MovingShard[]): readonly Owner[] | null {
   const owners = new Map<string, { readonly leaving: boolean; readonly slots: SlotRange[] }>();
@@ -54,8 +55,8 @@ export function ownersOf(shards: readonly MovingShard[]): readonly Owner[] | nul
 }
 
 /**
- * Slots that are nobody's for good: now, and when the status was written of which `before` is. What is on its way
- * between two shards may be seen at neither, but not at both times. null: not known now.
+ * Returns the slots that have permanently lost their owner: they are unowned both now and in the earlier status
+ * `before`. A slice in transit may appear unowned once, but not both times. Returns null if this is currently unknown.
  */
 export function unownedSlots(
   shards: readonly MovingShard[],
@@ -64,7 +65,7 @@ export function unownedSlots(
   const owners = ownersOf(shards);
   if (owners === null) return null;
   if (freeSlots(owners).length === 0) return [];
-  // What its source has let go is told by the target alone, until it has it.
+  // After its source releases a slice, only the target reports it, as an import.
   if (shards.some(({ primary }) => isMoving(primary?.status.moves))) return null;
   const known = new Set(shards.map(({ name }) => name));
   const past = before
@@ -75,10 +76,10 @@ export function unownedSlots(
 }
 
 /**
- * What a shard owns whose log may not know what has come or gone: all slots that no other has, or where that is not
- * known of each of them, those that it had by anybody's word.
- * @param had by its log, or at an earlier look
- * @param before who owned what at an earlier look: that counts for others that have no primary either
+ * Returns the slots of a shard whose log may have missed migrations: all slots that no other shard owns. If the slots
+ * of some other shard are unknown, it starts from the slots that this shard was reported to own instead.
+ * @param had the shard's slots according to its log or an earlier reconcile.
+ * @param before the owners in an earlier reconcile. They apply to other shards that have no primary either.
  */
 export function slotsLeftFor(
   shard: string,
@@ -87,18 +88,18 @@ export function slotsLeftFor(
   before: readonly { readonly name: string; readonly slots: readonly string[] }[],
 ): { readonly slots: readonly SlotRange[] } | { readonly waitsFor: string } {
   const others = shards.filter(({ name }) => name !== shard);
-  // what one of them has let go and this one never got is this one's, too
+  // Slots that another shard released but this one never committed also belong to this shard.
   const areKnown = others.every(({ record, primary }) => record !== undefined && primary);
   const left = new Uint8Array(SLOT_COUNT).fill(areKnown ? 1 : 0);
   for (const [first, last] of had.map(parseSlotRange)) left.fill(1, first, last + 1);
   for (const { name, primary, record } of others) {
     if (record === undefined) continue;
-    // a move that is not over ends by itself; until then nobody may own its slots
+    // A running migration ends by itself. Until then, its slots may have no owner.
     if ((primary?.status.moves?.moving ?? null) !== null) {
-      return { waitsFor: `shard ${name} to be done with slots that are on their way` };
+      return { waitsFor: `shard ${name} to finish its slot migration` };
     }
     const slots = primary?.status.slots ?? before.find((known) => known.name === name)?.slots;
-    if (slots === undefined) return { waitsFor: `word of which slots shard ${name} owns` };
+    if (slots === undefined) return { waitsFor: `shard ${name} to report its slots` };
     for (const [first, last] of slots.map(parseSlotRange)) left.fill(0, first, last + 1);
   }
   return { slots: rangesOf(left, 1) };
@@ -110,7 +111,7 @@ function freeSlots(owners: readonly Owner[]): readonly SlotRange[] {
   return rangesOf(owned, 0);
 }
 
-/** Where `marks`, one for each slot, are `mark`: 0 or 1. */
+/** Returns the ranges of slots whose entry in `marks` equals `mark`. */
 function rangesOf(marks: Uint8Array, mark: 0 | 1): readonly SlotRange[] {
   const ranges: SlotRange[] = [];
   for (let first = marks.indexOf(mark); first !== -1; ) {
@@ -123,9 +124,11 @@ function rangesOf(marks: Uint8Array, mark: 0 | 1): readonly SlotRange[] {
 }
 
 /**
- * @param revision of the settings: who has older ones is given no slots, or users could do there what they may not
- * @param pause why nothing may move now, in words; '' when it may
- * @param division what was decided last; null before the first time
+ * Computes the migration goals of all shards.
+ * @param revision the current settings revision. A shard with older settings gets no slots, because it could grant
+ *   revoked permissions.
+ * @param pause the reason why no slots may migrate now; '' if they may.
+ * @param division the stored slot assignment; null if there is none yet.
  */
 export function planResharding(
   shards: readonly MovingShard[],
@@ -153,18 +156,18 @@ export function planResharding(
   if (!isDecided && slotsToGo > 0 && (division !== null || hasMuch(shards))) {
     return { ...SETTLED, goals: new Map(told), slotsToGo, toDivide: owners };
   }
-  // Who was told before to give away what he is to keep by now is told so.
+  // An empty goal cancels an earlier one that is now obsolete.
   const goals = new Map<string, readonly Gift[]>([...told, ...gifts]);
   const empty = shards.filter((shard) => shard.leaving && isEmpty(shard)).map(({ name }) => name);
   const [failure] = shards.flatMap(({ name, primary }) => {
     const last = primary?.status.moves?.lastFailure ?? null;
     const isOver = last === null || last.agoMs > TOLD_MS || !gifts.has(name);
-    return isOver ? [] : [`shard ${name} tries again: ${last.reason}`];
+    return isOver ? [] : [`shard ${name} is retrying its slot migration: ${last.reason}`];
   });
   return { goals, slotsToGo, empty, trouble: failure ?? '' };
 }
 
-/** With less, as many slots for each are as good as any other division. */
+/** Up to this much data, equal slot counts are as good as any other assignment. */
 const LITTLE_BYTES = 16 * 2 ** 20;
 
 function hasMuch(shards: readonly MovingShard[]): boolean {
@@ -175,21 +178,21 @@ function bytesOf(primary: MovingShard['primary']): number {
   return primary?.status.memoryBytes ?? 0;
 }
 
-/** For so long it is told that a move has failed. */
+/** A failed migration is reported for this long. */
 const TOLD_MS = 60_000;
 
-/** Why members cannot move slots; '' when they can. */
+/** Returns why the members cannot migrate slots, or '' if they can. */
 export function whyFixed(
   shards: readonly { readonly members: readonly Pick<SeenMember, 'name' | 'status'>[] }[],
 ): string {
   for (const { name, status } of shards.flatMap(({ members }) => members)) {
     if (status?.formed !== true || status.moves !== undefined) continue;
-    return `${name} runs version ${status.version}, which cannot move slots`;
+    return `${name} runs version ${status.version}, which cannot migrate slots`;
   }
   return '';
 }
 
-/** Nothing moves while a shard is missing: those that are there would be given what is its. */
+/** No slots migrate while a shard is unavailable, because its share would go to the other shards. */
 function isReady({ serves, primary }: MovingShard, revision: number): boolean {
   return serves && (primary?.status.settingsRevision ?? 0) >= revision;
 }

@@ -19,7 +19,7 @@ function set(members: RolloutMember[], name: string, changes: Partial<RolloutMem
   return members.map((member) => (member.name === name ? { ...member, ...changes } : member));
 }
 
-test('log members first, then replicas, the primary last after a hand-over', () => {
+test('log members restart first, then replicas, and the primary last, after a switchover', () => {
   let members = shard('0001');
   const turns: string[] = [];
   for (;;) {
@@ -43,7 +43,7 @@ test('an unhealthy member with an old template is replaced at any time', () => {
   expect(nextRolloutStep(members)).toMatchObject({ step: 'restart', member: '0001-001' });
 });
 
-test('a lone primary is restarted without a hand-over', () => {
+test('a primary without replicas is restarted without a switchover', () => {
   const members = shard('0001', { current: true }).filter((member) => member.role !== 'replica');
   const outdated = set(members, '0001-001', { current: false });
   expect(nextRolloutStep(outdated)).toEqual({
@@ -65,7 +65,7 @@ test('the primaries of all shards come last', () => {
   expect(turns).toEqual([...logs, '0001-002', '0002-002', '0001-001', '0002-001']);
 });
 
-test('a healthy member is never restarted beside an unhealthy one', () => {
+test('a healthy member is never restarted while another member is unhealthy', () => {
   const any = array(record({ healthy: boolean(), current: boolean() }), {
     maxLength: 9,
   });

@@ -1,11 +1,10 @@
 /**
- * Which member is restarted next so that its template comes into force: one at a time in the whole
- * cluster, a healthy one only when all others are healthy, an unhealthy one at any time. Log members
- * first, then replicas, the primaries last, each after it has handed over: by then clients have long learnt the
- * new addresses of most replicas.
+ * Chooses the next member to restart so that it gets its new template. One member of the whole cluster restarts at a
+ * time: a healthy one only if all others are healthy, an unhealthy one at any time. Log members restart first, then
+ * replicas, and then primaries, each after a switchover. By then, clients know the new addresses of most replicas.
  *
- * A member with a full disk is unhealthy, but reads and deletes may rest on it, and it may lack the room to start
- * again. It goes only while the rest of its shard is in touch, and never as the primary.
+ * A member with a full disk is unhealthy, but reads and deletes may depend on it, and it may lack the disk space to
+ * start again. It restarts only while the rest of its shard is reachable, and never while it is the primary.
  */
 
 /** A member as observed. */
@@ -13,19 +12,19 @@ export interface RolloutMember {
   readonly name: string;
   readonly shard: string;
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
-  /** Ready, in touch, caught up. */
+  /** True if the member is ready, reachable and caught up. */
   readonly healthy: boolean;
-  /** Set where it says that its disk is full: does it hear of a leader, and is its pod to stay? */
+  /** Set if the member reports a full disk. `inTouch` is true if it knows a leader and its pod is not being deleted. */
   readonly fullDisk?: { readonly inTouch: boolean };
-  /** Does its pod run what it shall run? */
+  /** True if its pod runs the desired template. */
   readonly current: boolean;
 }
 
 export type RolloutStep =
   | { readonly step: 'done' }
-  /** Restart `member`; `handOver` first where another data member can take over. */
+  /** Restart `member`. `handOver` requests a switchover first, if another data member can take over. */
   | { readonly step: 'restart'; readonly member: string; readonly handOver: boolean }
-  /** Not now: these members have to become healthy first. */
+  /** Wait until these members are healthy. */
   | { readonly step: 'wait'; readonly unhealthy: readonly string[] };
 
 const TURN = { unformed: 0, log: 1, replica: 2, primary: 3 } as const;
@@ -46,7 +45,7 @@ export function nextRolloutStep(members: readonly RolloutMember[]): RolloutStep 
   return { step: 'restart', member: next.name, handOver };
 }
 
-/** Of an unhealthy member: does its shard serve without it as it does with it? */
+/** True if restarting this unhealthy member does not reduce its shard's service. */
 function isSpared(member: RolloutMember, members: readonly RolloutMember[]): boolean {
   if (member.fullDisk === undefined) return true;
   if (member.role === 'primary') return false;

@@ -15,7 +15,7 @@ function acl(state: 'found' | 'missing', ...users: readonly AdmittedUser[]): Acl
   return { state, name: 'my-acl', users };
 }
 
-/** What is kept once the ACL with `users` was applied. */
+/** Returns the stored settings after an ACL with `users` was applied. */
 function applied(...users: readonly AdmittedUser[]): Settings {
   return decideSettings(acl('found', ...users), null, 0).settings;
 }
@@ -24,7 +24,7 @@ function admitted({ settings }: { readonly settings: Settings }): readonly strin
   return settings.users.filter(({ on }) => on).map(({ name }) => name);
 }
 
-test('users stay as they were applied while their ACL is missing', () => {
+test('the applied users are kept while their ACL is missing', () => {
   const kept = applied(user('a'), user('b'));
   const decision = decideSettings(acl('missing', user('a'), user('b')), kept, kept.revision);
   expect(decision).toEqual({ settings: kept, changed: false });
@@ -52,7 +52,7 @@ test('a new password is applied while the ACL is missing', () => {
   expect(settings.users).toContainEqual({ ...changed.setting, uid: 'uid-a' });
 });
 
-test('a user that is made again has nothing of what its predecessor of that name had', () => {
+test('a recreated user inherits nothing from its predecessor with the same name', () => {
   const kept = applied(user('a'));
   const again = user('a', 'uid-later');
   expect(admitted(decideSettings(acl('missing', again), kept, kept.revision))).toEqual([]);
@@ -62,7 +62,7 @@ test('a user that is made again has nothing of what its predecessor of that name
   expect(admitted(decideSettings(acl('found', broken), kept, kept.revision))).toEqual(['a']);
 });
 
-test('settings of an operator that kept no uids get them under the same revision', () => {
+test('settings from an operator that stored no uids gain them without a new revision', () => {
   const kept = applied(user('a'), user('default'));
   const former = { ...kept, users: kept.users.map(({ name }) => setting(name)) };
   const named = acl('found', user('a'), user('default'));
@@ -70,12 +70,12 @@ test('settings of an operator that kept no uids get them under the same revision
   expect(decision).toEqual({ settings: kept, changed: true });
 });
 
-test('built-in users are made from no User', () => {
+test('built-in users are not listed as Users', () => {
   expect(keptUserNames(applied(user('a')))).toEqual(['a']);
   expect(keptUserNames(decideSettings({ state: 'open' }, null, 0).settings)).toEqual([]);
 });
 
-test('other parameters are a new revision, the same ones are not', () => {
+test('only changed parameters create a new revision', () => {
   const open = { state: 'open' } as const;
   const first = decideSettings(open, null, 0, { 'slowlog-max-len': '5' }).settings;
   expect(first.parameters).toEqual({ 'slowlog-max-len': '5' });

@@ -1,16 +1,16 @@
 /**
- * The settings that the members shall have: users out of the ACL and the parameters, under a revision that only
- * rises. They are kept before any shard is given them, so that every shard gets the same content under the same
- * revision, whenever the operator is killed. Pure; the operator and local mode both go by it.
+ * Computes the desired settings of the members: the users of the ACL and the parameters, with a revision that only
+ * increases. The caller stores them before it sends them to any shard, so every shard gets the same content for the
+ * same revision, even if the operator is killed. The functions are pure, and both the operator and local mode use them.
  */
 import type { MemberStatus, Settings, UserSetting } from '#admin-client/wire.ts';
 import type { ShardView } from './shard.ts';
 
-/** A user that is there, as far as it is usable. */
+/** An existing User and its setting. */
 export interface AdmittedUser {
   readonly name: string;
   readonly uid: string;
-  /** null: it exists but cannot be used as it is. */
+  /** Null if the User exists but is currently invalid. */
   readonly setting: Settings['users'][number] | null;
 }
 
@@ -19,14 +19,14 @@ export type AclFacts =
   | {
       readonly state: 'found' | 'missing';
       readonly name: string;
-      /** Those that the ACL names; where it is missing, those that were applied last. */
+      /** The users that the ACL names or, if it is missing, the users that were applied last. */
       readonly users: readonly AdmittedUser[];
     };
 
-/** The user that a connection is before it says who it is. */
+/** The user of a connection that has not authenticated. */
 const DEFAULT_USER = 'default';
 
-/** Everyone may do everything: the ACL that exists without an object. */
+/** The only user of the built-in open-access ACL. It has all permissions and no password. */
 const EVERYONE: UserSetting = {
   name: DEFAULT_USER,
   on: true,
@@ -35,7 +35,7 @@ const EVERYONE: UserSetting = {
   accessString: 'on ~* &* +@all',
 };
 
-/** What `default` is in an ACL that has no User of that name: there, and nobody. */
+/** The disabled `default` user of an ACL that has no User with that name. */
 const NOBODY: UserSetting = {
   name: DEFAULT_USER,
   on: false,
@@ -44,18 +44,18 @@ const NOBODY: UserSetting = {
   accessString: 'off -@all',
 };
 
-/** By name, in the order of the names. */
+/** Parameter values by name, sorted by name. */
 export type Parameters = Settings['parameters'];
 
 export interface SettingsDecision {
   readonly settings: Settings;
-  /** Differs from what is kept: store it first. */
+  /** True if the settings differ from the stored ones and must be stored first. */
   readonly changed: boolean;
 }
 
 /**
- * What the members shall have, by what those of all shards report. Volumes that are being taken over bring the settings
- * of before: what is decided has to be newer than these.
+ * Returns the desired settings, given the revisions that the members of all shards report. Adopted volumes contain
+ * earlier settings, so the result must have a higher revision than those.
  */
 export function settingsFor(
   acl: AclFacts,
@@ -73,7 +73,7 @@ export function settingsFor(
   return decideSettings(acl, known, newestOf(shards), parameters);
 }
 
-/** Has the member yet to be given `settings`? A primary gets them, its replicas have them from its log. */
+/** True if the member has not applied `settings` yet. The primary receives them, and replicas get them from the log. */
 export function lacksSettings(
   { settingsRevision }: Pick<MemberStatus, 'settingsRevision'>,
   { revision }: Settings,
@@ -82,9 +82,9 @@ export function lacksSettings(
 }
 
 /**
- * What the members shall have. A missing ACL keeps the users that were applied last, and admits nobody where none
- * were. A user that cannot be used as it is keeps its last applied state; one that is gone is revoked, whatever
- * became of the ACL, and what it could do does not pass to a later one of its name.
+ * Returns the desired settings. If the ACL is missing, the last applied users are kept; if there were none, no user is
+ * enabled. An invalid user keeps its last applied state. A deleted user is revoked regardless of the ACL, and a later
+ * user with the same name does not inherit its permissions.
  * @param newestRevision the highest revision that any member reports
  */
 export function decideSettings(
@@ -102,12 +102,12 @@ export function decideSettings(
   if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
     return { settings: kept, changed: false };
   }
-  // Members know nothing of uids: the same users keep their revision.
+  // Members ignore uids, so the same users keep their revision.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
   return { settings: { revision, users, parameters }, changed: true };
 }
 
-/** Names of the Users that `kept` was made from. */
+/** Returns the names of the Users that `kept` was built from. */
 export function keptUserNames(kept: Settings | null): readonly string[] {
   return (kept?.users ?? []).filter((user) => !isBuiltIn(user)).map(({ name }) => name);
 }
@@ -133,7 +133,7 @@ function desiredUsers(acl: AclFacts, kept: Settings | null): readonly UserSettin
   return users.toSorted((one, other) => (one.name < other.name ? -1 : 1));
 }
 
-/** Made by us, not from a User: it must not outlive the ACL that it was made for. */
+/** True for a user that the operator generated. It must not outlive the ACL that it was generated for. */
 function isBuiltIn(user: UserSetting): boolean {
   return user.uid === undefined && (sameUsers([user], [EVERYONE]) || sameUsers([user], [NOBODY]));
 }

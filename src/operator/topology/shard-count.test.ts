@@ -10,7 +10,7 @@ function shape(numShards: number): Shape {
   return { numShards, numReplicasPerShard: 0, transactionLog: { copies: 3 } };
 }
 
-/** A cluster of so many shards, all formed, whose primaries say this. */
+/** Returns a cluster of `numShards` formed shards whose primaries report `status`. */
 function formed(numShards: number, status: Partial<MemberStatus> = {}): ShapeFacts {
   const ranges = equalSlotRanges(numShards);
   const records = shardNames(numShards).map(
@@ -42,7 +42,7 @@ function decided(numShards: number, facts: ShapeFacts): readonly string[] {
   return refusal === null ? names : [...names, refusal.message];
 }
 
-test('a cluster gets as many shards as it is asked for', () => {
+test('a cluster gets the requested number of shards', () => {
   expect(decided(2, { ...formed(1), records: { ...formed(1).records, formed: [] } })).toEqual([
     '0001',
     '0002',
@@ -51,7 +51,7 @@ test('a cluster gets as many shards as it is asked for', () => {
   expect(decided(1, formed(2))).toEqual(['0001', '0002 leaves']);
 });
 
-test('while a primary is missing nothing begins, and what has begun goes on', () => {
+test('while a primary is missing, no change starts, but a started change continues', () => {
   const silent = formed(2, { lease: false });
   const message = 'shard 0001 has no primary now';
   expect(decided(3, silent)).toEqual(['0001', '0002', `numShards stays 2: ${message}`]);
@@ -62,7 +62,7 @@ test('while a primary is missing nothing begins, and what has begun goes on', ()
   expect(decided(3, begun)).toEqual(['0001', '0002', '0003']);
 });
 
-test('data that would not fit keeps its shards', () => {
+test('shards are not removed if the data would not fit', () => {
   const full = formed(2, { memoryBytes: 60 * MIB, maxmemoryBytes: 100 * MIB });
   expect(decided(1, full)).toEqual([
     '0001',
@@ -71,13 +71,13 @@ test('data that would not fit keeps its shards', () => {
   ]);
 });
 
-test('who must not change says why', () => {
+test('a blocker keeps the shard count and is reported', () => {
   const facts = { ...formed(1), hindrance: 'it is a plain Redis' };
   expect(decided(2, facts)).toEqual(['0001', 'numShards stays 1: it is a plain Redis']);
   expect(decided(1, facts)).toEqual(['0001']);
 });
 
-test('only a cluster of one shard is a plain Redis, whatever is asked for', () => {
+test('only a cluster with one shard can run in standalone mode', () => {
   expect(decideClusterMode(false, shape(1))).toEqual({ clusterMode: false, refused: [] });
   expect(decideClusterMode(true, shape(1))).toEqual({ clusterMode: true, refused: [] });
   expect(decideClusterMode(false, shape(3))).toEqual({

@@ -1,6 +1,6 @@
 /**
- * Can a cluster have as many shards as it is asked for? What has begun goes on; what has not waits until members can
- * move slots, and until the data fits. Pure.
+ * Decides whether a cluster can change to the requested number of shards. A change that has started continues. A new
+ * one waits until the members can migrate slots and the data fits. The functions are pure.
  */
 import { whyTooFew } from './capacity.ts';
 import type { Member, Shape } from './members.ts';
@@ -10,21 +10,21 @@ import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
 
 export interface ShardsDecision {
   readonly shards: readonly PlannedShard[];
-  /** Why there are not as many as asked for; null when there are, or are to be. */
+  /** The reason why the requested count is refused; null if it is accepted. */
   readonly refusal: {
     readonly reason: 'ShardsWait' | 'DataTooLarge';
     readonly message: string;
   } | null;
 }
 
-/** What is there of a cluster. */
+/** The observed shards and members of a cluster. */
 export interface ShapeFacts {
   readonly records: ShardRecords;
-  /** Members that are there, whoever wants them, and what they say. */
+  /** The existing members, desired or not, with their statuses. */
   readonly members: readonly (Member & Pick<SeenMember, 'status'>)[];
-  /** Names of the shards that were on their way out at the last look. */
+  /** Names of the shards that were being removed in the previous reconcile. */
   readonly going: readonly string[];
-  /** Why the cluster stays as it is whatever its members can do; '' for no such reason. */
+  /** An external reason why the shard count must not change; '' for none. */
   readonly hindrance: string;
 }
 
@@ -44,7 +44,7 @@ export function decideShards(numShards: number, facts: ShapeFacts): ShardsDecisi
   return { shards: planShards(formed, records), refusal: { ...refusal, message } };
 }
 
-/** Nothing changes, or it is under way: a shard that is being made is never taken back for what passes. */
+/** True if nothing changes or the change has started. A temporary problem never cancels a shard that is being added. */
 function hasBegun(
   { records, members, going }: ShapeFacts,
   asked: readonly PlannedShard[],
@@ -78,7 +78,7 @@ function judge(
   return message === '' ? null : { reason: 'DataTooLarge', message };
 }
 
-/** A cluster of several shards is in cluster mode whatever is asked for: no one primary has all keys. */
+/** A cluster with several shards always runs in cluster mode, because no single primary has all keys. */
 export function decideClusterMode(
   wanted: boolean,
   { numShards }: Pick<Shape, 'numShards'>,

@@ -1,6 +1,6 @@
 /**
- * One shard as its members tell of it, and what it needs next. Pure; the operator and local mode both go by it, and
- * differ only in how they start members and ask them.
+ * Builds the view of one shard from its members' statuses, including its next step. The functions are pure. The
+ * operator and local mode both use them, and differ only in how they start and poll members.
  */
 import type { BootstrapRecord, MemberStatus } from '#admin-client/wire.ts';
 import { type FormationStep, nextFormationStep } from './formation.ts';
@@ -8,11 +8,11 @@ import type { Member } from './members.ts';
 import { leaderAmong, type MembershipStep, nextMembershipStep, seating } from './membership.ts';
 import type { SlotRange } from './slots.ts';
 
-/** A member of the shard, and what it says. */
+/** A member of the shard with its status. */
 export interface SeenMember extends Member {
-  /** null: it does not answer. */
+  /** Null if the member does not respond. */
   readonly status: MemberStatus | null;
-  /** Where the others find it. */
+  /** The host at which the other members reach it. */
   readonly host: string;
   readonly peerPort: number;
 }
@@ -22,27 +22,24 @@ export interface ShardFacts {
   readonly members: readonly SeenMember[];
   /** Undefined before the shard is formed. */
   readonly record: BootstrapRecord | undefined;
-  /** The cluster is to do without the whole shard. */
+  /** True if the whole shard is to be removed. */
   readonly leaving?: boolean;
   readonly clusterId: string;
   readonly slots: SlotRange;
-  /** With which slots it is formed instead; null while that is not known. */
+  /** Overrides `slots` as the shard's initial slots; null while they are unknown. */
   readonly grants?: readonly SlotRange[] | null;
-  /** `storage.adoptClusterId`: formed disks of this id may be taken over. */
+  /** `storage.adoptClusterId`: formed disks with this cluster ID may be adopted. */
   readonly adoptClusterId: string;
   readonly remedies: Remedies;
-  /**
-   * Digest of the content that a new shard begins with, from a backup; null while that is not known yet. Absent: it
-   * begins empty.
-   */
+  /** Digest of the shard's initial snapshot; null while it is unknown. If absent, the shard starts empty. */
   readonly seed?: string | null;
 }
 
-/** What a person can do where nothing may be done alone, in the words of where the members run. */
+/** Instructions for an administrator when a shard is blocked, worded for Kubernetes or for local mode. */
 export interface Remedies {
-  /** Has members begin with empty disks. */
+  /** How to make the members start with empty disks. */
   readonly removeDisks: string;
-  /** Has a shard whose disks are lost begin empty. */
+  /** How to make a shard whose disks are lost start empty. */
   readonly beginEmpty: string;
 }
 
@@ -51,27 +48,27 @@ export interface Primary {
   readonly status: MemberStatus;
 }
 
-/** What a shard is, and what it needs. */
+/** The state of a shard and its next steps. */
 export interface ShardView {
   readonly name: string;
-  /** It is to be emptied, and taken away. */
+  /** True if the shard is to be emptied and removed. */
   readonly leaving: boolean;
-  /** Also those that are to leave, as long as there is anything of them. */
+  /** Includes leaving members, as long as any of their resources exist. */
   readonly members: readonly SeenMember[];
-  /** Members that the shard goes by now: not those that are new, nor those that have left. */
+  /** The shard's current members, without newcomers and departed members. */
   readonly present: readonly SeenMember[];
-  /** Names of members that have left: what is theirs can go. */
+  /** Names of the members that have left. Their resources can be deleted. */
   readonly departed: readonly string[];
-  /** Names of members that never voted yet, of a shard that goes on without them. */
+  /** Names of the members that have never voted, and that the shard does not depend on yet. */
   readonly newcomers: readonly string[];
   readonly record: BootstrapRecord | undefined;
   readonly formation: FormationStep;
-  /** How its voters come to be who should be; null while it is not formed. */
+  /** The next membership step; null while the shard is not formed. */
   readonly membership: MembershipStep | null;
   readonly primary: Primary | undefined;
-  /** Voters by memberId, as the leader (else any member) reports; empty when nobody does. */
+  /** The voters' memberIds, as the leader or else any member reports them; empty if no member does. */
   readonly voters: readonly string[];
-  /** Somebody serves its slots, if it has any. */
+  /** True if the shard has a primary that serves its slots, if it has any. */
   readonly serves: boolean;
 }
 
@@ -79,7 +76,7 @@ export interface ShardView {
 export function viewShard(facts: ShardFacts, now: string): ShardView {
   const { shard, members, record } = facts;
   const staying = members.filter(({ leaving = false }) => !leaving);
-  // Nobody has ever counted on who leaves before there is a record.
+  // Before a record exists, the shard has never depended on a leaving member.
   const formation = nextFormationStep(
     record === undefined ? { ...facts, members: staying } : facts,
     now,
@@ -110,16 +107,16 @@ export function viewShard(facts: ShardFacts, now: string): ShardView {
   };
 }
 
-/** Is the shard getting other members than it had? */
+/** True if members are being added to or removed from the shard. */
 export function isReshaping({ record, members, newcomers }: ShardView): boolean {
   if (record === undefined) return false;
   return newcomers.length > 0 || members.some(({ leaving = false }) => leaving);
 }
 
 /**
- * Members that have left their shard, and those whose shard is gone or never was.
+ * Returns the members that have left their shard, and those whose shard was removed or never formed.
  *
- * @param isFormed also while the shard is on its way out, no more when it is gone
+ * @param isFormed true for a formed shard, even while it is being removed, and false afterward.
  */
 export function departedMembers(
   roster: readonly Member[],
@@ -133,12 +130,12 @@ export function departedMembers(
   );
 }
 
-/** A member that can move slots says what its log says; none may be right. */
+/** A member that supports slot migration reports the slots in its log, and an empty list may be correct. */
 function hasItsSlots({ slots, moves }: MemberStatus): boolean {
   return slots.length > 0 || moves !== undefined;
 }
 
-/** The member that serves the shard's slots by what its members say; the newest term wins. */
+/** Returns the member that reports being the primary with a lease. The newest term wins. */
 export function primaryOf(
   members: readonly { readonly name: string; readonly status: MemberStatus | null }[],
 ): Primary | undefined {

@@ -9,7 +9,7 @@ function record(shard: string, ...slots: readonly SlotRange[]): BootstrapRecord 
 
 const THREE = equalSlotRanges(3).map((range, at) => record(`000${at + 1}`, range));
 
-/** Names, those that leave with a minus, those that are formed with slots with their first one. */
+/** Formats the planned shards: a minus marks a leaving shard, and `:N` is the first initial slot. */
 function named(
   wanted: number,
   formed: readonly BootstrapRecord[],
@@ -26,34 +26,34 @@ test('a new cluster divides the slots', () => {
   expect(named(2, [])).toBe('0001:0 0002:8192');
 });
 
-test('a cluster that is being formed is formed as it was begun', () => {
+test('a partially formed cluster is completed with its original shard count', () => {
   expect(named(5, [THREE[1]])).toBe('0001:0 0002:5461 0003:10923');
 });
 
-test('further shards are formed without slots, under names that nobody had', () => {
+test('added shards are formed without slots and get unused names', () => {
   expect(named(5, THREE)).toBe('0001 0002 0003 0004 0005');
-  // the second of the new ones was faster
+  // The second new shard was formed first.
   expect(named(5, [...THREE, record('0005')])).toBe('0001 0002 0003 0004 0005');
   expect(named(4, THREE, [record('0004'), record('0005')])).toBe('0001 0002 0003 0006');
 });
 
-test('the last ones go first, and those that went took no slots with them', () => {
+test('the last shards are removed first, and the remaining ones are not formed again', () => {
   expect(named(1, THREE)).toBe('0001 -0002 -0003');
   expect(named(1, [THREE[0], THREE[1]], [THREE[2]])).toBe('0001 -0002');
   expect(named(1, [THREE[0]], [THREE[1], THREE[2]])).toBe('0001');
   expect(named(3, [THREE[0]], [THREE[1], THREE[2]])).toBe('0001 0004 0005');
 });
 
-test('who has been told to take no slots any more goes, also when the wish is taken back', () => {
+test('a retiring shard is removed even if the scale-in is reverted', () => {
   expect(named(3, THREE, [], { retiring: new Set(['0003']) })).toBe('0001 0002 -0003 0004');
 });
 
-test('a cluster that takes over volumes has the shards that they are of', () => {
+test('a cluster that adopts volumes has the shards that they belong to', () => {
   const held = ['0001', '0002', '0004'];
   expect(named(3, [], [], { held })).toBe('0001 0002 0004');
   expect(named(3, [THREE[0]], [], { held, isAdopted: true })).toBe('0001 0002 0004');
-  // the record of a shard that was taken away is lost, which is not to be formed anew
+  // The record of a removed shard is lost, but the shard must not be formed again.
   expect(named(2, [THREE[0], THREE[1]], [], { isAdopted: true })).toBe('0001 0002');
-  // it is told so for ever
+  // The adoption setting stays in the spec permanently.
   expect(named(2, THREE, [record('0004')], { held, isAdopted: true })).toBe('0001 0002 -0003');
 });

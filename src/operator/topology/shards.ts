@@ -1,9 +1,9 @@
 /**
- * Which shards a cluster has and is to have. Pure.
+ * Plans which shards a cluster keeps, adds and removes. The functions are pure.
  *
- * Invariants: a cluster that is being formed is formed as it was begun, until every slot is in a record; from then on
- * shards are born without slots, and slots move to them. A name is never given out again: the record of a shard that
- * was taken away stays.
+ * Invariants: a partially formed cluster keeps its original shard count until every slot is in a bootstrap record.
+ * After that, new shards are formed without slots, and slots migrate to them. A name is never reused, because the
+ * record of a removed shard is kept.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { BootstrapRecord } from '#admin-client/wire.ts';
@@ -13,27 +13,27 @@ import { equalSlotRanges, type SlotRange } from './slots.ts';
 
 export interface PlannedShard {
   readonly name: string;
-  /** With which it is formed; null: with none. */
+  /** The shard's initial slots; null for none. */
   readonly slots: SlotRange | null;
-  /** It is to be emptied, and taken away. */
+  /** True if the shard is to be emptied and removed. */
   readonly leaving: boolean;
-  /** It is not formed yet, and others have all slots. */
+  /** True if the shard is not formed yet and the other shards own all slots. */
   readonly added: boolean;
 }
 
-/** Records by what became of their shards. */
+/** The bootstrap records, grouped by the state of their shards. */
 export interface ShardRecords {
   readonly formed: readonly BootstrapRecord[];
-  /** Names of those among them that are empty and on their way out, whatever is wished by now. */
+  /** Names of the formed shards that are empty and being removed, regardless of the current spec. */
   readonly retiring: ReadonlySet<string>;
   readonly retired: readonly BootstrapRecord[];
-  /** Of a cluster that takes over volumes: names of the shards whose volumes are there. */
+  /** For a cluster that adopts volumes, the names of the shards whose volumes exist. */
   readonly held: readonly string[];
-  /** Records were given back to volumes: those of shards that were taken away before that are lost. */
+  /** True if the records were recovered from volumes. The records of shards that were removed earlier are lost. */
   readonly isAdopted: boolean;
 }
 
-/** In the order of their names. */
+/** Returns the planned shards, sorted by name. */
 export function planShards(wanted: number, records: ShardRecords): readonly PlannedShard[] {
   const isNew = records.held.length === 0 && !records.isAdopted;
   const first = isNew ? firstShards(wanted, records) : null;
@@ -58,11 +58,11 @@ export function planShards(wanted: number, records: ShardRecords): readonly Plan
   ].toSorted((one, other) => (one.name < other.name ? -1 : 1));
 }
 
-/** The shards that a cluster begins with, while one of them is not formed yet; null from then on. */
+/** Returns a cluster's initial shards while any of them is unformed, and null afterward. */
 function firstShards(wanted: number, records: ShardRecords): readonly PlannedShard[] | null {
   const { formed, retired } = records;
   const isWhole = countSlots(formed.flatMap(({ slots }) => slots)) === SLOT_COUNT;
-  // Nobody goes before all are there.
+  // A shard is retired only after all initial shards were formed.
   if (isWhole || retired.length > 0) return null;
   const count = formed.length === 0 ? wanted : firstNumber(wanted, formed);
   if (count === null) return null;
@@ -75,7 +75,7 @@ function firstShards(wanted: number, records: ShardRecords): readonly PlannedSha
   }));
 }
 
-/** By the slots that the shards were formed with; `wanted` where that is as good as any. */
+/** Infers the initial shard count from the slots in the records. Prefers `wanted` if it matches. */
 export function firstNumber(wanted: number, records: readonly BootstrapRecord[]): number | null {
   const fits = (numShards: number): boolean => {
     const ranges = equalSlotRanges(numShards);
@@ -92,5 +92,5 @@ export function firstNumber(wanted: number, records: readonly BootstrapRecord[])
   return null;
 }
 
-/** As the schema has it. */
+/** The maximum of numShards in the schema. */
 const MOST_SHARDS = 500;

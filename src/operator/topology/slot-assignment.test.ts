@@ -19,14 +19,14 @@ function empty(name: string): Owner {
   return { name, slots: [], leaving: false };
 }
 
-/** Slots of a MiB each, but for these. */
+/** Returns slot sizes of 1 MiB each, except for `others`. */
 function sizes(others: Readonly<Record<number, number>> = {}): Float64Array {
   const bytes = new Float64Array(SLOT_COUNT).fill(MIB);
   for (const [slot, size] of Object.entries(others)) bytes[Number(slot)] = size;
   return bytes;
 }
 
-/** What each shard has, as a part of what it would have if all had the same. */
+/** Returns each shard's bytes relative to an equal share. */
 function partsOf(division: Division, bytes: Float64Array): number[] {
   const all = bytes.reduce((sum, size) => sum + size, 0);
   const loads = Object.values(division.slots).map((slots) =>
@@ -43,7 +43,7 @@ function after(division: Division): Owner[] {
   return Object.entries(division.slots).map(([name, slots]) => ({ name, slots, leaving: false }));
 }
 
-test('slots of about the same size are divided by their number', () => {
+test('slots of about the same size are assigned by count', () => {
   const bytes = sizes();
   for (let slot = 0; slot < SLOT_COUNT; slot += 2) bytes[slot] *= 1.2;
   const division = divide([...formed(1), empty('s2'), empty('s3')], bytes);
@@ -55,7 +55,7 @@ test('slots of about the same size are divided by their number', () => {
   expect(divide([...formed(1), empty('s2'), empty('s3')], null)).toEqual(division);
 });
 
-test('a slot with a quarter of all stays, and others go for it', () => {
+test('a slot with a quarter of the data stays, and other slots migrate instead', () => {
   const bytes = sizes({ 100: (SLOT_COUNT / 3) * MIB });
   const shards = [...formed(1), empty('s2'), empty('s3')];
   const division = divide(shards, bytes);
@@ -65,14 +65,14 @@ test('a slot with a quarter of all stays, and others go for it', () => {
   expect(ranges.length).toBeLessThanOrEqual(5);
 });
 
-test('slots whose size is that of a shard get one each, and the rest is spread over the others', () => {
+test("slots as large as a shard's share get one shard each, and the rest is spread over the others", () => {
   const bytes = sizes({ 1: SLOT_COUNT * MIB, 2: SLOT_COUNT * MIB });
   const shards = [...formed(1), empty('s2'), empty('s3'), empty('s4')];
   const parts = partsOf(divide(shards, bytes), bytes);
   expect(parts.map((part) => part.toFixed(1)).toSorted()).toEqual(['0.7', '0.7', '1.3', '1.3']);
 });
 
-test('keys in few slots only: the empty ones are spread all the same', () => {
+test('if only a few slots have keys, the empty slots are still spread', () => {
   const bytes = new Float64Array(SLOT_COUNT);
   for (let slot = 0; slot < 100; slot++) bytes[slot * 7] = MIB;
   const division = divide([...formed(1), empty('s2'), empty('s3'), empty('s4')], bytes);
@@ -82,8 +82,8 @@ test('keys in few slots only: the empty ones are spread all the same', () => {
   }
 });
 
-test('a shard that is not full by much keeps what it has', () => {
-  // the first has a little more than a third
+test('a shard that is only slightly above its share keeps its slots', () => {
+  // The first shard has slightly more than a third.
   const shards = formed(4).map((owner) => ({ ...owner, leaving: owner.name === 's4' }));
   const bytes = sizes({ 5: 3000 * MIB, 16_000: 1800 * MIB });
   const division = divide(shards, bytes);
@@ -91,7 +91,7 @@ test('a shard that is not full by much keeps what it has', () => {
   expect([...gifts.keys()]).toEqual(['s4']);
 });
 
-test('whatever the sizes, all have their share, nobody gets back what he gave, and it ends', () => {
+test('for any slot sizes, every shard gets its share, no slot returns to its source, and the plan converges', () => {
   const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
   const random = new Prng(seed);
   for (let round = 0; round < 6; round++) {
@@ -134,7 +134,7 @@ test('whatever the sizes, all have their share, nobody gets back what he gave, a
   }
 });
 
-test('it is for the shards that there were: not for another set, nor for one that came in between', () => {
+test('an assignment applies only to its own set of shards, and not if another shard has gained slots since', () => {
   const division = divide(formed(3), null);
   const [one, two, three] = formed(3);
   expect(isFor(division, [one, two, { ...three, leaving: true }])).toBe(false);

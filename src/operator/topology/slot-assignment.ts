@@ -1,10 +1,10 @@
 /**
- * Which shard is to have which slots when there are more shards than before, or fewer: as many each, or where some
- * slots have much more in them than others, about as many bytes. It is decided once and kept, so that what clients
- * write while slots move, and after that, moves none. Pure.
+ * Assigns slots to shards when the shard count changes: the same number for each or, if slot sizes are very uneven,
+ * about the same number of bytes. The assignment is computed once and stored, so that client writes during and after
+ * the migration do not change it. The functions are pure.
  *
- * Invariants: no shard gets much more than its share by bytes, unless a single slot has that much; the largest slots
- * stay where they are as far as that allows, since they take the longest to move; slots without keys are spread too.
+ * Invariants: no shard gets much more than its share of bytes, unless a single slot is that large; the largest slots
+ * stay where they are as far as that allows, because they take the longest to migrate; empty slots are spread too.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import {
@@ -19,20 +19,20 @@ import {
 import type { SlotRange } from './slots.ts';
 
 export interface Division {
-  /** By the names of the shards that are to have slots. */
+  /** The slots of each remaining shard, by shard name. */
   readonly slots: Readonly<Record<string, readonly SlotRange[]>>;
-  /** All shards that there were when it was made, also those that were to go. */
+  /** All shards that existed when the assignment was computed, including leaving ones. */
   readonly known: readonly string[];
 }
 
-/** So much more than its share a shard may have. */
+/** A shard may have up to this multiple of its share. */
 const TOLERANCE = 1.1;
-/** A slot counts as if it had this part of what one has on average, besides its keys: so empty ones are spread. */
+/** Each slot's weight includes this fraction of the average slot size, so that empty slots are spread too. */
 const EMPTY_SHARE = 0.1;
-/** A slot is placed by itself when it has more than this part of a shard's share, and than two others. */
+/** A slot is assigned individually if it exceeds both this fraction of a shard's share and two average slots. */
 const LARGE_SHARE = 0.02;
 
-/** @param bytes what the keys of each slot take; null where that is not known */
+/** @param bytes the memory usage of each slot; null if it is unknown. */
 export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null): Division {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);
@@ -48,7 +48,7 @@ export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null
   return { slots: Object.fromEntries(slots), known: shards.map(({ name }) => name) };
 }
 
-/** Was it made for these shards? Who is to go and has nothing is none of them. */
+/** True if the assignment was computed for these shards. Leaving shards without slots are ignored. */
 export function isFor({ slots, known }: Division, shards: readonly Owner[]): boolean {
   const staying = shards.filter(({ leaving }) => !leaving).map(({ name }) => name);
   return (
@@ -58,7 +58,7 @@ export function isFor({ slots, known }: Division, shards: readonly Owner[]): boo
   );
 }
 
-/** What each shard has yet to give away. */
+/** Returns the migrations that each shard still has to perform. */
 export function giftsTowards(
   shards: readonly Owner[],
   { slots }: Division,
@@ -82,7 +82,7 @@ function byBytes(
   const weightOf = (slot: number): number => bytes[slot] + (all / SLOT_COUNT) * EMPTY_SHARE;
   const weights = Array.from(owner, (at, slot) => (at === NOBODY ? 0 : weightOf(slot)));
   const share = weights.reduce((sum, weight) => sum + weight, 0) / staying.length;
-  // No shard can have less than the largest slot.
+  // The fullest shard holds at least the largest slot.
   const most = Math.max(share, ...weights) * TOLERANCE;
   if (loadsOf(shards, byCount, weightOf).every((load) => load <= most)) return byCount;
   const next = new Int16Array(SLOT_COUNT).fill(NOBODY);
@@ -91,7 +91,7 @@ function byBytes(
   const large = [...weights.keys()]
     .filter((slot) => weights[slot] > least)
     .toSorted((one, other) => weights[other] - weights[one]);
-  // What each would have if nothing but large slots moved.
+  // The load of each shard if only large slots migrated.
   const held = loadsOf(shards, owner, weightOf);
   for (const slot of large) {
     const weight = weights[slot];
@@ -112,7 +112,7 @@ function emptiest(staying: readonly number[], loads: readonly number[]): number 
   return staying.reduce((least, at) => (loads[at] < loads[least] ? at : least));
 }
 
-/** What each shard has if these are the owners. */
+/** Returns the load of each shard for the given owners. */
 function loadsOf(
   shards: readonly Owner[],
   owner: Int16Array,
@@ -124,11 +124,11 @@ function loadsOf(
 }
 
 /**
- * What each shard gets of the smaller slots, so that all come to the same level. Who is only a little above it keeps
- * what he has.
+ * Returns the weight of small slots that each shard should get, so that all reach the same level. A shard that is only
+ * slightly above that level keeps its slots.
  *
- * @param loads what each has of the large ones
- * @param own what each has had of the smaller ones
+ * @param loads each shard's weight of large slots.
+ * @param own each shard's current weight of small slots.
  */
 function roomOf(
   shards: readonly Owner[],
@@ -158,7 +158,7 @@ function roomOf(
   }
 }
 
-/** Up to where all are filled when so much is poured over them. */
+/** Returns the level that the shards reach if `poured` is distributed to the least loaded first (water filling). */
 function levelOf(open: readonly number[], loads: readonly number[], poured: number): number {
   const heights = open.map((at) => loads[at]).toSorted((one, other) => one - other);
   let sum = poured;

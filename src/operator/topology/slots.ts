@@ -1,13 +1,13 @@
-/** How the slots are divided when a cluster is formed. Later the shards' own logs say who owns what. */
+/** Divides the slots when a cluster is formed. Afterward, the shards' logs record which shard owns each slot. */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { invariant } from '#base/invariant.ts';
 
-/** First and last slot, both included. */
+/** First and last slot, inclusive. */
 export type SlotRange = readonly [first: number, last: number];
 
 export const ALL_SLOTS: SlotRange = [0, SLOT_COUNT - 1];
 
-/** One range for each shard, in order; together all slots, sizes differ by at most one. As redis-cli does. */
+/** Divides all slots into one range for each shard, as redis-cli does. The sizes differ by at most one. */
 export function equalSlotRanges(numShards: number): readonly SlotRange[] {
   invariant(numShards >= 1 && numShards <= SLOT_COUNT, 'a cluster has 1 to 16384 shards');
   const start = (at: number): number => Math.round((at * SLOT_COUNT) / numShards);

@@ -1,6 +1,6 @@
-/** Which of two versions of ours is the newer one: `0.2.0`, or `0.2.0-rc.1`, which comes before it. */
+/** Compares Holdfast versions. A prerelease such as `0.2.0-rc.1` is older than `0.2.0`. */
 
-/** Below 0 when `one` is older than `other`, 0 when they are the same. */
+/** Returns a negative number if `one` is older than `other`, 0 if they are equal, and a positive number otherwise. */
 export function compareVersions(one: string, other: string): number {
   const [[release, early], [otherRelease, otherEarly]] = [one, other].map(parts);
   const numbers = release.split('.').map(Number);

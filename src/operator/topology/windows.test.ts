@@ -23,7 +23,7 @@ test.each([
   expect([new Date(openedAtMs).toISOString(), is]).toEqual([opened, open]);
 });
 
-test('who names no window has an hour of some night, always the same', () => {
+test('the default window is one night hour and is stable for each cluster', () => {
   const windows = Array.from({ length: 500 }, (_, at) => windowFor(`uid-${at}`));
   expect(new Set(windows).size).toBe(56);
   for (const window of windows) {

@@ -1,14 +1,17 @@
-/** Times of the week or of the day in which something may begin, in UTC: `sun:05:00-sun:06:00`, `03:00-04:00`. */
+/**
+ * Evaluates weekly and daily time windows in UTC, such as `sun:05:00-sun:06:00` and `03:00-04:00`, in which an
+ * operation may start.
+ */
 import { utf8 } from '#base/bytes.ts';
 import { crc32c } from '#base/crc32c.ts';
 
 const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
 const DAY_MINUTES = 1440;
 const WEEK_MINUTES = 7 * DAY_MINUTES;
-/** The first hour of 1970 was on a Thursday. */
+/** The Unix epoch was on a Thursday. */
 const EPOCH_MINUTES = 3 * DAY_MINUTES;
 
-/** The length of a window; the period is a day or a week, and a window may run over its end. */
+/** Returns the length of a window in minutes. The period is a day or a week, and a window may wrap around its end. */
 export function windowMinutes(window: string, periodMinutes: number): number {
   const [start, end] = limitsOf(window);
   return (end - start + periodMinutes) % periodMinutes;
@@ -22,7 +25,7 @@ export function isOpen(weeklyWindow: string, now: string): boolean {
   return since < windowMinutes(weeklyWindow, WEEK_MINUTES);
 }
 
-/** When a weekly window opens the next time; both RFC 3339. */
+/** Returns the next time that a weekly window opens. Both times are RFC 3339. */
 export function nextOpening(weeklyWindow: string, now: string): string {
   const [start] = limitsOf(weeklyWindow);
   const minute = Math.floor(Date.parse(now) / 60_000);
@@ -31,8 +34,8 @@ export function nextOpening(weeklyWindow: string, now: string): string {
 }
 
 /**
- * An hour of some night for who names no window: always the same for the same `seed`, and different ones for
- * most others, so that not everything changes in one hour.
+ * Returns the default weekly window: one night hour, derived from `seed`. Most clusters get different hours, so that
+ * they do not all change at once.
  */
 export function windowFor(seed: string): string {
   const bytes = utf8(seed);
@@ -41,7 +44,7 @@ export function windowFor(seed: string): string {
   return `${momentOf(start)}-${momentOf((start + 60) % WEEK_MINUTES)}`;
 }
 
-/** The same for a window of each day. */
+/** Like {@link windowFor}, for a daily window. */
 export function dailyWindowFor(seed: string): string {
   return windowFor(seed)
     .split('-')
@@ -49,7 +52,7 @@ export function dailyWindowFor(seed: string): string {
     .join('-');
 }
 
-/** When a daily window last opened, and whether it still is. @param now RFC 3339 */
+/** Returns when a daily window last opened, and whether it is still open. `now` is RFC 3339. */
 export function lastOpening(
   dailyWindow: string,
   now: string,

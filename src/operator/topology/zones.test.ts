@@ -71,7 +71,7 @@ test('first primaries are spread evenly over the zones', () => {
   );
 });
 
-test('growing and shrinking moves nobody and keeps the spread', () => {
+test("scaling out and in changes no member's zone", () => {
   const sizes = record({
     numShards: integer({ min: 1, max: 6 }),
     numReplicasPerShard: integer({ min: 0, max: 5 }),
@@ -108,18 +108,18 @@ test('the largest cluster is placed within a second', () => {
   expect(zones.size).toBe(83 * 7);
 });
 
-test('without zones nobody has one', () => {
+test('without zones, no member is assigned one', () => {
   expect(assign(shape(1, 1), []).zones.size).toBe(0);
 });
 
-test('the spread that the spec leaves open is decided by the zones there are', () => {
+test('the default zoneSpread depends on the number of zones', () => {
   expect(decideZoneSpread(undefined, THREE)).toBe('Required');
   expect(decideZoneSpread(undefined, THREE.slice(1))).toBe('Preferred');
   expect(decideZoneSpread(undefined, [])).toBe('Disabled');
   expect(decideZoneSpread('Disabled', THREE)).toBe('Disabled');
 });
 
-test('the zones of the spec come before those of the nodes, each once, in order', () => {
+test("the spec's zones override the nodes' zones, and are deduplicated and sorted", () => {
   expect(usableZones([], ['zone-b', '', 'zone-a', 'zone-b'])).toEqual(['zone-a', 'zone-b']);
   expect(usableZones(['zone-c'], ['zone-a'])).toEqual(['zone-c']);
 });

@@ -1,10 +1,9 @@
 /**
- * In which zone each member shall run, and how the actual spread is to be judged.
+ * Assigns a zone to each member, and evaluates how well the members are actually spread.
  *
- * Invariants: a member that has a zone keeps it (its volume is there); the voters of a shard are spread
- * as evenly as what is fixed allows, so with three zones or more no zone holds a majority; data
- * members spread before log members, and first primaries over the shards. The same input gives the
- * same zones.
+ * Invariants: a member keeps its zone, because its volume is there; a shard's voters are spread as evenly as the fixed
+ * zones allow, so with three or more zones no zone holds a majority; data members are spread before log members, and
+ * the first primaries of different shards are spread too. The result is deterministic.
  */
 import { andMore } from '#api/truncated-list.ts';
 import type { Member } from './members.ts';
@@ -12,7 +11,7 @@ import { shardNumber } from './members.ts';
 
 export type ZoneSpread = 'Required' | 'Preferred' | 'Disabled';
 
-/** The choice made once, at creation, where the spec leaves it open. */
+/** Returns the spec's zoneSpread, or its default. The choice is made once, when the cluster is created. */
 export function decideZoneSpread(
   asked: ZoneSpread | undefined,
   zones: readonly string[],
@@ -22,7 +21,7 @@ export function decideZoneSpread(
   return zones.length === 0 ? 'Disabled' : 'Preferred';
 }
 
-/** The zones to use: those of the spec, else those of the nodes, each once, in a fixed order. */
+/** Returns the spec's zones or, if it has none, the nodes' zones, deduplicated and sorted. */
 export function usableZones(
   asked: readonly string[],
   ofNodes: readonly string[],
@@ -32,10 +31,10 @@ export function usableZones(
 }
 
 /**
- * A zone for each of `members`.
- * @param members all that the cluster shall have, shard by shard, data members first
- * @param zones usable zones; none gives an empty map
- * @param fixed zones of members that have one already (volume or earlier decision)
+ * Returns a zone for each of `members`.
+ * @param members all desired members, shard by shard, data members first.
+ * @param zones the usable zones. If there are none, no new zone is assigned.
+ * @param fixed the zones of members that already have one, from a volume or an earlier decision.
  */
 export function assignZones(
   members: readonly Member[],
@@ -43,7 +42,7 @@ export function assignZones(
   fixed: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   const assigned = new Map<string, string>();
-  /** How many members a zone has of each group. */
+  /** The number of members of each group in each zone. */
   const counts = new Map<string, number>();
   const place = (member: Member, zone: string): void => {
     assigned.set(member.name, zone);
@@ -74,8 +73,9 @@ export function assignZones(
 }
 
 /**
- * The groups whose members shall be in different zones, most important first: voters of the shard, its
- * members of one kind, members with the same part in all shards (first primaries), members of one kind.
+ * Returns the groups whose members should be in different zones, most important first: the shard's voters, its members
+ * of the same kind, members with the same kind and ordinal in all shards (such as first primaries), and all members of
+ * the same kind.
  */
 function groupsOf({ shard, kind, ordinal }: Member): readonly string[] {
   return [shard, `${shard} ${kind}`, `${kind} ${ordinal}`, kind];
@@ -86,7 +86,7 @@ function compare(one: readonly number[], other: readonly number[]): number {
   return at === -1 ? 0 : one[at] - other[at];
 }
 
-/** A voter as it is: `zone` undefined when its node is unknown or has no zone. */
+/** A voter and its actual zone, which is undefined if its node is unknown or has no zone. */
 export interface PlacedVoter {
   readonly name: string;
   readonly shard: string;
@@ -102,12 +102,12 @@ export interface SpreadJudgement {
   readonly message: string;
 }
 
-/** How the voters of all shards are actually spread. */
+/** Evaluates how the voters of all shards are actually spread. */
 export function judgeSpread(voters: readonly PlacedVoter[]): SpreadJudgement {
   const unknown = voters.filter((voter) => voter.zone === undefined);
   if (voters.length === 0 || unknown.length > 0) {
     const names = andMore(unknown.map((voter) => voter.name));
-    const message = voters.length === 0 ? 'no voters yet' : `no zone known of ${names}`;
+    const message = voters.length === 0 ? 'no voters yet' : `the zone of ${names} is unknown`;
     return { availabilityMode: 'SingleAZ', reason: 'ZonesUnknown', message };
   }
   const zones = new Set(voters.map((voter) => voter.zone));
