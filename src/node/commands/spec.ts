@@ -1,10 +1,11 @@
 /**
- * The command framework: one command is one declared spec and one `run`, in one file, its test beside it.
+ * Types for declaring commands. Each command is one file with one spec and one `run` function, and its tests are in the
+ * same folder.
  *
- * Whatever the server must know about a command before or without running it (arity, flags, ACL
- * categories, where its keys are, what its reply waits for, what COMMAND answers) is read from the
- * spec; no shared code names a command. Fields and values are those of Redis' COMMAND, COMMAND DOCS and
- * key specifications; the words are our own.
+ * The server reads everything that it must know about a command without running it (arity, flags, ACL categories, key
+ * positions, what the reply waits for, the COMMAND reply) from the spec, so shared code does not refer to individual
+ * commands. The fields and values match Redis' COMMAND, COMMAND DOCS and key specifications, but the descriptive text
+ * is our own.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -76,7 +77,7 @@ export type CommandGroup =
   | 'server'
   | 'cluster';
 
-/** What a command does to the keys of one key spec (Redis' key spec flags). */
+/** How a command accesses the keys of one key spec (Redis' key spec flags). */
 export type KeyFlag =
   | 'RO'
   | 'RW'
@@ -93,41 +94,43 @@ export type KeyFlag =
 /** Returns the index of the first key of a key spec, or -1 if the arguments have none. */
 export type KeyLocator = (args: Arguments) => number;
 
-/** Where keys stand among the arguments; `index` 0 is the command's name. */
+/** The positions of keys among the arguments. `index` 0 is the command's name. */
 export interface KeySpec {
   readonly flags: readonly KeyFlag[];
-  /** With `variable_flags`: what these arguments do with the key. */
+  /** With `variable_flags`, returns the flags that apply to these arguments. */
   readonly flagsFor?: (args: Arguments) => readonly KeyFlag[];
   readonly begin:
     | { readonly index: number }
     /**
-     * COMMAND shows the keyword to clients. Give `locate` too if the option can be repeated, or if another option's
-     * value can be spelled like the keyword: the server then uses that in place of the first match.
+     * COMMAND reports the keyword to clients. Also provide `locate` if the option can be repeated, or if another
+     * option's value can equal the keyword. The server then uses `locate` instead of the first match.
      */
     | { readonly keyword: string; readonly startFrom: number; readonly locate?: KeyLocator }
-    /** COMMAND shows it as `unknown`: only the command's own rule finds the one key. */
+    /** COMMAND reports this as `unknown`, because only the command's own logic can find the key. */
     | { readonly locate: KeyLocator };
-  readonly find: /** `last` counts from the first key; negative from the end of the arguments (-1 is the last). */
+  readonly find: /** `last` is relative to the first key. A negative value counts from the end of the arguments (-1 is the last). */
     | { readonly last: number; readonly step: number; readonly limit: number }
     | { readonly keyNumIndex: number; readonly first: number; readonly step: number }
-    /** With an unknown begin: that argument alone. */
+    /** With an unknown begin, the located argument is the only key. */
     | { readonly unknown: true };
   readonly notes?: string;
 }
 
-/** Where channels stand among the arguments that a user must be allowed. */
+/** The positions of the channel arguments that need ACL permission. */
 export interface ChannelSpec {
   readonly first: number;
-  /** All arguments from `first` on, instead of that one. */
+  /** If true, all arguments from `first` onward are channels. Otherwise only `first` is. */
   readonly toEnd: boolean;
-  /** They are patterns, of which a user needs the very same. */
+  /** The arguments are patterns, so the user's ACL must contain exactly the same pattern. */
   readonly arePatterns: boolean;
 }
 
 /**
- * What a reply waits for besides the command's own effects (rule W2): `keys` for the hazards of the keys
- * that the keyspace noted while it ran, `whole` for the newest index, `own-writes` for the last effects of its
- * connection's commands (no keyspace read), `none` for nothing (no keyspace read).
+ * The commits that a reply waits for, besides the command's own effects (rule W2):
+ * - `keys`: the hazards of the keys that the command accessed.
+ * - `whole`: the newest batch.
+ * - `own-writes`: the latest effects of the same connection (the command does not read the keyspace).
+ * - `none`: nothing (the command does not read the keyspace).
  */
 export type ReplyScope = 'keys' | 'whole' | 'own-writes' | 'none';
 
@@ -145,9 +148,9 @@ export interface ArgumentDoc {
     | 'oneof'
     | 'block';
   readonly token?: string;
-  /** What a usage line shows; the name when absent. */
+  /** The text shown in a usage line. Defaults to the name. */
   readonly displayText?: string;
-  /** When later than its command. */
+  /** The version that added the argument, if later than the command. */
   readonly since?: string;
   readonly deprecatedSince?: string;
   readonly keySpecIndex?: number;
@@ -155,33 +158,39 @@ export interface ArgumentDoc {
   readonly arguments?: readonly ArgumentDoc[];
 }
 
-/** Everything a running command may touch. One serves all commands: what it has is that of the one that runs. */
+/**
+ * Everything that a running command may access. One object is reused for all commands, and its fields refer to the
+ * running command.
+ */
 export interface CommandContext {
-  /** Keys among them have the names under which the keyspace has them. */
+  /** The arguments, with keys under their internal keyspace names. */
   readonly args: Arguments;
-  /** The same as the client sent them. */
+  /** The arguments as the client sent them. */
   readonly given: Arguments;
   readonly reply: ReplyWriter;
   readonly keyspace: Keyspace;
-  /** Where the connection's database is in the keyspace (`#node/keyspace/databases.ts`). */
+  /** The internal index of the connection's database in the keyspace (`#node/keyspace/databases.ts`). */
   readonly place: number;
   readonly session: SessionPort;
   readonly node: NodePort;
   /**
-   * Runs what MULTI queued as a part of the running command, and writes the reply of EXEC: an array, null when a
+   * Runs the commands that MULTI queued as part of the running command, and writes the EXEC reply: an array, null if a
    * watched key has changed, or EXECABORT.
    */
   runQueued(): void;
-  /** Returns the name that the key in argument `at` has in a database, and lets the command touch that key too. */
+  /**
+   * Returns the internal name of the key in argument `at` in another database, and allows the command to access that
+   * key too.
+   */
   keyInDatabase(at: number, database: number): Uint8Array;
-  /** SWAPDB of two databases. */
+  /** Swaps two databases, for SWAPDB. */
   swapDatabases(one: number, other: number): void;
 }
 
 export interface CommandSpec {
-  /** Lower case; of a subcommand without its container's name. */
+  /** The lowercase name. For a subcommand, it excludes the container's name. */
   readonly name: string;
-  /** Number of arguments with the name (and subcommand); negative: at least that many. */
+  /** The number of arguments, including the command and subcommand names. A negative value -n means at least n. */
   readonly arity: number;
   readonly group: CommandGroup;
   readonly since: string;
@@ -193,15 +202,21 @@ export interface CommandSpec {
   readonly keys: readonly KeySpec[];
   readonly channels?: ChannelSpec;
   readonly scope: ReplyScope;
-  /** It can make what is new in that format level: refused until every member of the shard reads that. */
+  /**
+   * The format level of the data that the command can create. The command is rejected until every member of the shard
+   * can read that level.
+   */
   readonly formatLevel?: 2 | 3;
   readonly arguments?: readonly ArgumentDoc[];
   readonly tips?: readonly string[];
-  /** Is argument `i` a secret? Logs of commands then show `(redacted)` in its place. */
+  /** Returns true if argument `i` is a secret, which command logs then replace with `(redacted)`. */
   readonly hides?: (args: Arguments, i: number) => boolean;
-  /** Known only to nodes that run with `enable-test-commands`; to others it is an unknown command. */
+  /** The command exists only on members that run with `enable-test-commands`. */
   readonly forTests?: true;
-  /** A container (CLIENT, CLUSTER…) has subcommands and a `run` only if it may stand alone (COMMAND). */
+  /**
+   * The subcommands of a container such as CLIENT or CLUSTER. A container has a `run` only if it can be called without
+   * a subcommand, like COMMAND.
+   */
   readonly subcommands?: readonly CommandSpec[];
   /**
    * Checks the arguments, then reads and changes the keyspace and writes exactly one reply. Must not throw

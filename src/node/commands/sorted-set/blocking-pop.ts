@@ -1,4 +1,7 @@
-/** What BZPOPMIN and BZPOPMAX do: a member leaves the first of several sorted sets that has any, as soon as one has. */
+/**
+ * Shared implementation of BZPOPMIN and BZPOPMAX, which pop a member from the first non-empty sorted set and block
+ * while all are empty.
+ */
 import { answerWithin } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';

@@ -1,6 +1,7 @@
 /**
- * The bounds of a range of scores (`5`, `(5`, `-inf`) or of members (`[a`, `(a`, `-`, `+`), and which ranks lie
- * within. Ranges are half open: from {@link Bounds.first} to {@link Bounds.beyond}, which may be the lower.
+ * Parses the bounds of a score range (`5`, `(5`, `-inf`) or a lexicographic range (`[a`, `(a`, `-`, `+`) and converts
+ * them to ranks. The rank range is half-open, from {@link Bounds.first} to {@link Bounds.beyond}. The end may be below
+ * the start if the range is empty.
  */
 import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -14,11 +15,11 @@ const PLUS = 0x2b;
 const NUL = 0;
 
 export interface Bounds {
-  /** Reads the bounds out of two arguments; false when one is malformed. */
+  /** Parses the bounds from two arguments. Returns false if either is malformed. */
   read(args: Arguments, minimumAt: number, maximumAt: number): boolean;
-  /** The rank of the first member within, in the sorted set found last. */
+  /** Returns the rank of the first member in range, in the most recently found sorted set. */
   first(sortedSets: SortedSets): number;
-  /** The rank behind the last member within. */
+  /** Returns the rank after the last member in range. */
   beyond(sortedSets: SortedSets): number;
 }
 
@@ -45,7 +46,10 @@ export class ScoreBounds implements Bounds {
   }
 }
 
-/** A bound as Redis takes it: all that strtod does, so spaces before it, and nothing at all for 0. NaN: none. */
+/**
+ * Parses a score bound as Redis does, with strtod: leading whitespace is allowed, and an empty string means 0. Returns
+ * NaN if it is invalid.
+ */
 function readBound(args: Arguments, i: number, exclusive: boolean): number {
   const start = exclusive ? args.start(i) + 1 : args.start(i);
   const quick = parseShortDecimal(args.bytes, start, args.end(i));
@@ -103,7 +107,7 @@ function memberBound(args: Arguments, i: number): MemberBound | null {
   const first = args.bytes[start];
   if (first === SQUARE) return 'inclusive';
   if (first === ROUND) return 'exclusive';
-  // Redis looks at a terminated text
+  // Redis treats the argument as a NUL-terminated string.
   if (args.length(i) > 1 && args.bytes[start + 1] !== NUL) return null;
   if (first === MINUS) return 'lowest';
   return first === PLUS ? 'highest' : null;

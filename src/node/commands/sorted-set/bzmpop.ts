@@ -1,4 +1,4 @@
-/** BZMPOP: ZMPOP that waits until one of the keys is there. */
+/** Implements BZMPOP, the blocking variant of ZMPOP. */
 import { answerWithin } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popFirst, readPopFirst } from './pop-first.ts';
@@ -16,8 +16,8 @@ export const bzmpop: CommandSpec = {
   group: 'sorted-set',
   since: '7.0.0',
   summary:
-    'Takes lowest or highest members out of the first of these sorted sets, as soon as one has any.',
-  complexity: 'O(K + M*log(N)), K = keys, N = members, M = those taken',
+    'Pops the lowest- or highest-scoring members of the first non-empty sorted set, blocking while all are empty.',
+  complexity: 'O(K + M*log(N)), K = keys, N = members, M = members popped',
   flags: ['write', 'blocking'],
   categories: ['sortedset', 'write'],
   keys: [

@@ -1,4 +1,7 @@
-/** BZPOPMAX: ZPOPMAX on the first of several sorted sets that has any member; waits until one has. */
+/**
+ * Implements BZPOPMAX, which pops the highest-scoring member of the first non-empty sorted set and blocks while all are
+ * empty.
+ */
 import {
   KEYS_THEN_TIMEOUT,
   KEYS_THEN_TIMEOUT_ARGUMENTS,
@@ -16,7 +19,7 @@ export const bzpopmax: CommandSpec = {
   group: 'sorted-set',
   since: '5.0.0',
   summary:
-    'Takes out the member with the highest score of one of these sorted sets, as soon as one has any.',
+    'Pops the highest-scoring member of the first non-empty sorted set, blocking while all are empty.',
   complexity: 'O(log(N)), N = members',
   flags: ['write', 'fast', 'blocking'],
   categories: ['sortedset', 'write'],

@@ -1,11 +1,10 @@
-/** Going to a key that must hold a sorted set, and writing its members. */
+/** Helpers for sorted-set commands that look up a sorted set, find members and write them to the reply. */
 import { effectBytesOf, mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 /**
- * Goes to the sorted set that argument `keyAt` names. 'refused': the key holds another type, and the error has
- * been written.
+ * Looks up the sorted set named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type.
  */
 export function findSortedSet(
   context: CommandContext,
@@ -19,17 +18,17 @@ export function findSortedSet(
   return 'refused';
 }
 
-/** Goes to the member that argument `i` names, in the sorted set found last. */
+/** Finds the member named by argument `i` in the most recently found sorted set. */
 export function findMember({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.sortedSets.find(args.bytes, args.start(i), args.end(i));
 }
 
-/** The header of `count` members: with scores these are pairs in RESP3, and one flat array in RESP2. */
+/** Writes the array header for `count` members. With scores, RESP3 uses pairs and RESP2 uses one flat array. */
 export function beginMembers({ reply }: CommandContext, count: number, withScores: boolean): void {
   reply.array(withScores && reply.protocol === 2 ? count * 2 : count);
 }
 
-/** The member where the sorted set stands, after {@link beginMembers}. */
+/** Writes the current member. Call {@link beginMembers} first. */
 export function replyMember({ keyspace, reply }: CommandContext, withScores: boolean): void {
   const { sortedSets } = keyspace;
   if (withScores && reply.protocol === 3) reply.array(2);
@@ -38,8 +37,8 @@ export function replyMember({ keyspace, reply }: CommandContext, withScores: boo
 }
 
 /**
- * Copies the member where the sorted set stands into `keyspace.scratch`, alone: what is to be changed must not
- * be named by bytes that may move with the change.
+ * Replaces the content of `keyspace.scratch` with the current member. A change must not refer to the member by its
+ * stored bytes, because the change may move them.
  */
 export function copyMember({ keyspace }: CommandContext): void {
   const { scratch } = keyspace;
@@ -49,9 +48,9 @@ export function copyMember({ keyspace }: CommandContext): void {
 }
 
 /**
- * May `count` members be removed from the sorted set found last, from rank `first` on? Each removal is logged. Returns
- * false with the error written.
- * @param replyBytesEach the size of a member's part of the reply, besides the member itself.
+ * Checks that the effects of removing `count` members, starting at rank `first` of the most recently found sorted set,
+ * fit the memory budget. Each removal is logged. Writes an error and returns false otherwise.
+ * @param replyBytesEach the reply size per member, excluding the member itself.
  */
 export function mayRemoveRanks(
   context: CommandContext,

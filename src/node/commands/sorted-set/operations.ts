@@ -1,8 +1,8 @@
 /**
- * Union, intersection and difference of several sorted sets, or sets, whose members count as of score 1: what
- * ZUNION, ZINTER, ZDIFF and their kin have in common (Redis: zunionInterDiffGenericCommand). Arguments are
- * checked in the order of Redis: the keys' types before the options. Sources are combined from the smallest to
- * the largest, as there: sums of fractions depend on the order.
+ * Computes the union, intersection and difference for ZUNION, ZINTER, ZDIFF and their variants (Redis:
+ * zunionInterDiffGenericCommand). A source may also be a set, whose members have score 1. As in Redis, key types are
+ * checked before options. Sources are combined from smallest to largest, also as in Redis, because floating-point sums
+ * depend on the order.
  */
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
@@ -11,7 +11,7 @@ import { type Aggregate, aggregated, ScoredMembers } from './scored-members.ts';
 
 export type SortedSetOperation = 'union' | 'intersection' | 'difference';
 
-/** What is to become of the result. */
+/** Whether the result is returned, stored or only counted. */
 export type Outcome = 'reply' | 'store' | 'count';
 
 /** How scores are combined, for COMMAND DOCS. */
@@ -33,7 +33,7 @@ export const COMBINE_ARGUMENTS: readonly ArgumentDoc[] = [
 /** One input key. */
 interface Source {
   readonly isSortedSet: boolean;
-  /** 0 when the key is not there. */
+  /** 0 if the key does not exist. */
   readonly record: number;
   readonly size: number;
   weight: number;
@@ -42,11 +42,11 @@ interface Source {
 interface Options {
   aggregate: Aggregate;
   withScores: boolean;
-  /** ZINTERCARD counts up to this; 0 for all. */
+  /** The limit of ZINTERCARD. 0 means no limit. */
   limit: number;
 }
 
-/** What is told of each that is stored. */
+/** The keyspace event emitted when each operation stores its result. */
 const STORED = {
   union: 'zunionstore',
   intersection: 'zinterstore',
@@ -55,7 +55,7 @@ const STORED = {
 
 const result = new ScoredMembers();
 
-/** Runs a command with its number of keys at argument `numKeysAt`. `name` is for an error. */
+/** Runs a command whose key count is argument `numKeysAt`. `name` is used in an error message. */
 export function operate(
   context: CommandContext,
   operation: SortedSetOperation,
@@ -78,7 +78,7 @@ export function operate(
   if (sources === null) return;
   const options = readOptions(context, operation, outcome, numKeysAt + 1 + keyCount, sources);
   if (options === null) return;
-  // stable, as Redis' sort is: equal sizes stay in the order given
+  // The sort is stable, as in Redis, so sources of equal size keep their order.
   if (operation !== 'difference') sources.sort((a, b) => a.size - b.size);
   if (outcome === 'count') {
     reply.integer(countShared(context, sources, options.limit));
@@ -92,7 +92,7 @@ export function operate(
   else result.reply(context, options.withScores);
 }
 
-/** null with the error written. */
+/** Looks up the source keys. Writes an error and returns null if one has the wrong type. */
 function findSources(context: CommandContext, from: number, count: number): Source[] | null {
   const { args, keyspace, reply } = context;
   const sources: Source[] = [];
@@ -111,7 +111,7 @@ function findSources(context: CommandContext, from: number, count: number): Sour
   return sources;
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions(
   { args, reply }: CommandContext,
   operation: SortedSetOperation,
@@ -151,7 +151,7 @@ function readOptions(
   return null;
 }
 
-/** Calls `visit` at each member of a source, which is the open one then, until it returns false. */
+/** Opens a source and calls `visit` for each member, until it returns false. */
 function walk(
   { keyspace }: CommandContext,
   { isSortedSet, record }: Source,
@@ -170,7 +170,7 @@ function walk(
   }
 }
 
-/** The score that the member at which `at` stands has in another source; NaN when it is not there. */
+/** Returns the score in `other` of the current member of `at`, or NaN if `other` does not contain it. */
 function scoreIn({ keyspace }: CommandContext, at: Source, other: Source): number {
   if (other.record === 0) return Number.NaN;
   const { sets, sortedSets } = keyspace;
@@ -221,8 +221,8 @@ function gatherIntersection(
 }
 
 /**
- * Asks for each member of the first source whether the others have it, or, when that is more work, takes all
- * members of the others out of the first.
+ * Uses the cheaper of two algorithms: look up each member of the first source in the others, or copy the first source
+ * and remove all members of the others.
  */
 function gatherDifference(context: CommandContext, sources: readonly Source[]): void {
   const [first, ...rest] = sources;
@@ -231,7 +231,7 @@ function gatherDifference(context: CommandContext, sources: readonly Source[]): 
   const { sets, sortedSets } = context.keyspace;
   const { member } = first.isSortedSet ? sortedSets : sets;
   const otherSizes = others.reduce((sum, { size }) => sum + size, 0);
-  // most members are found early, so that fewer are asked for
+  // Halve the estimate, because lookups stop at the first source that has the member.
   const takesOut = (first.size * others.length) / 2 > first.size + otherSizes;
   walk(context, first, (score) => {
     if (takesOut) result.combine(member, score, 'SUM');
@@ -250,7 +250,7 @@ function gatherDifference(context: CommandContext, sources: readonly Source[]): 
   }
 }
 
-/** ZINTERCARD: counts members that all sources have, up to `limit` (0: all). */
+/** Counts the members common to all sources for ZINTERCARD, up to `limit` (0 means no limit). */
 function countShared(context: CommandContext, sources: readonly Source[], limit: number): number {
   const [smallest, ...others] = sources;
   let count = 0;

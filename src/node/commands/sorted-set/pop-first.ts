@@ -1,4 +1,6 @@
-/** What ZMPOP and BZMPOP do: members leave the first of several sorted sets that is there. */
+/**
+ * Shared implementation of ZMPOP and BZMPOP, which pop members from the first non-empty sorted set among several keys.
+ */
 import { readKeysEnd, readPopCount } from '#node/commands/pop-from-first.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -6,14 +8,17 @@ import { findSortedSet } from './find-sorted-set.ts';
 import { mayPop, popMembers } from './pop-members.ts';
 
 export interface PopFirst {
-  /** Arguments `from` up to, not including, `end` are the keys. */
+  /** The keys are the arguments from `from` (inclusive) to `end` (exclusive). */
   readonly from: number;
   readonly end: number;
   readonly highest: boolean;
   readonly count: number;
 }
 
-/** Reads all from the number of keys, argument `countAt`, on; undefined with the error written. */
+/**
+ * Parses the arguments, starting with the key count at `countAt`. Writes an error and returns undefined if they are
+ * invalid.
+ */
 export function readPopFirst(context: CommandContext, countAt: number): PopFirst | undefined {
   const { args, reply } = context;
   const end = readKeysEnd(context, countAt);
@@ -27,7 +32,9 @@ export function readPopFirst(context: CommandContext, countAt: number): PopFirst
   return count === undefined ? undefined : { from: countAt + 1, end, highest, count };
 }
 
-/** Answers, also that a key is of another type, and returns true; false when no key is there. */
+/**
+ * Returns true after writing a reply, which may be an error. Returns false without a reply if none of the keys exists.
+ */
 export function popFirst(context: CommandContext, pop: PopFirst): boolean {
   const { given, keyspace, reply } = context;
   for (let keyAt = pop.from; keyAt < pop.end; keyAt++) {

@@ -1,13 +1,13 @@
-/** What ZPOPMIN, ZPOPMAX and ZMPOP do: members leave at an end of a sorted set. */
+/** Pops the lowest- or highest-scoring members of a sorted set, for ZPOPMIN, ZPOPMAX and ZMPOP. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
-/** Size of a score and of the headers in a reply. */
+/** The reply size of one score and its headers. */
 const REPLY_BYTES_EACH = 32;
 
-/** ZPOPMIN and ZPOPMAX. Scores are nested with their members in RESP3, if a count is given. */
+/** Runs ZPOPMIN or ZPOPMAX. In RESP3, members and scores are nested in pairs if a count is given. */
 export function popFromKey(context: CommandContext, highest: boolean): void {
   const { args, keyspace, reply } = context;
   if (args.count > 3) {
@@ -32,7 +32,7 @@ export function popFromKey(context: CommandContext, highest: boolean): void {
   popMembers(context, 1, highest, count, nested);
 }
 
-/** Does {@link popMembers} fit the memory budget? Returns false with the error written. */
+/** Checks that {@link popMembers} fits the memory budget. Writes an error and returns false otherwise. */
 export function mayPop(
   context: CommandContext,
   keyAt: number,
@@ -44,8 +44,8 @@ export function mayPop(
 }
 
 /**
- * Takes `count` members, no more than there are, out of the sorted set found last, whose key is argument
- * `keyAt`, and writes them, each with its score in an array of its own if `nested`.
+ * Pops `count` members (at most the size of the set) from the most recently found sorted set, whose key is argument
+ * `keyAt`, and writes them with their scores. If `nested` is true, each pair is a separate array.
  */
 export function popMembers(
   context: CommandContext,

@@ -1,17 +1,17 @@
 /**
- * What the commands of the ZRANGE kind ask for: by rank, score or member, forwards or in reverse, with LIMIT and
- * WITHSCORES. Arguments are checked in the order of Redis (zrangeGenericCommand). One query is made and used
- * again, so that a range costs no allocation.
+ * Parses and runs the queries of the ZRANGE family: by rank, score or member, forward or in reverse, with LIMIT and
+ * WITHSCORES. Arguments are checked in the same order as in Redis (zrangeGenericCommand). One query object is reused,
+ * so a range query allocates nothing.
  */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { type Bounds, MemberBounds, ScoreBounds } from './bounds.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
-/** So many members of a range are fetched at once: they stay in the nearest cache until they are read. */
+/** The number of members prefetched at once. It is small enough that they stay in the L1 cache until they are read. */
 const MEMBERS_AHEAD = 128;
 
-/** What the bounds are; `option`: options say so. */
+/** The kind of bounds. `option` means that the command's options select it. */
 export type RangeBy = 'rank' | 'score' | 'member' | 'option';
 export type RangeDirection = 'forward' | 'reverse' | 'option';
 
@@ -21,7 +21,7 @@ const memberBounds = new MemberBounds();
 export class RangeQuery {
   withScores = false;
   reverse = false;
-  /** After {@link locate}: the rank to begin at, and how many members follow in the query's direction. */
+  /** Set by {@link locate}: the starting rank, and the number of members in the query's direction. */
   rank = 0;
   count = 0;
   #by: RangeBy = 'rank';
@@ -31,8 +31,8 @@ export class RangeQuery {
   #lastRank = 0;
 
   /**
-   * Reads the two bounds behind the key of argument `keyAt` and the options behind them; false with the error
-   * written. `storing`: for ZRANGESTORE, which takes no WITHSCORES.
+   * Parses the two bounds after the key in argument `keyAt`, and the options after them. Writes an error and returns
+   * false if they are invalid. `storing` is true for ZRANGESTORE, which does not accept WITHSCORES.
    */
   read(
     context: CommandContext,
@@ -62,7 +62,7 @@ export class RangeQuery {
     return this.#readBounds(context, keyAt);
   }
 
-  /** Finds out which members of the sorted set found last are meant. */
+  /** Resolves the query to a rank and a count in the most recently found sorted set. */
   locate({ keyspace }: CommandContext): void {
     const { sortedSets } = keyspace;
     const { size } = sortedSets;
@@ -150,7 +150,7 @@ export class RangeQuery {
 
 const query = new RangeQuery();
 
-/** ZRANGE and its kin: replies with the members of the key of argument 1 that are asked for. */
+/** Runs a command of the ZRANGE family on the key in argument 1 and replies with the members in range. */
 export function replyRange(context: CommandContext, by: RangeBy, direction: RangeDirection): void {
   if (!query.read(context, 1, by, direction, false)) return;
   const found = findSortedSet(context, 1);

@@ -1,9 +1,9 @@
-/** What ZRANK and ZREVRANK do. */
+/** Shared implementation of ZRANK and ZREVRANK, which return the rank of a sorted-set member. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 
-/** Replies with the rank of the member of argument 2, and its score if that is asked for. */
+/** Replies with the rank of the member in argument 2, and with its score if requested. */
 export function replyRank(context: CommandContext, name: string, reverse: boolean): void {
   const { args, keyspace, reply } = context;
   const withScore = args.count > 3;

@@ -1,4 +1,4 @@
-/** What ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX do once they know which ranks they mean. */
+/** Shared implementation of ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX, which remove a range of members. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
@@ -6,7 +6,9 @@ import { ERRORS } from '#node/resp/errors.ts';
 import type { Bounds } from './bounds.ts';
 import { copyMember, findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
-/** Removes what lies within `bounds`, read from arguments 2 and 3; `malformed` is the error when that fails. */
+/**
+ * Parses `bounds` from arguments 2 and 3 and removes the members in range. `malformed` is the error for invalid bounds.
+ */
 export function removeWithin(
   context: CommandContext,
   bounds: Bounds,
@@ -28,7 +30,10 @@ export function removeWithin(
   removeRanks(context, bounds.first(sortedSets), bounds.beyond(sortedSets), event);
 }
 
-/** Removes the ranks from `first` to `beyond` (exclusive) of the sorted set found last; replies how many. */
+/**
+ * Removes the ranks from `first` to `beyond` (exclusive) from the most recently found sorted set and replies with the
+ * count.
+ */
 export function removeRanks(
   context: CommandContext,
   first: number,
@@ -55,7 +60,7 @@ export function removeRanks(
   reply.integer(count);
 }
 
-/** ZREMRANGEBYRANK: ranks are arguments 2 and 3, both included, negative ones from the end. */
+/** Runs ZREMRANGEBYRANK. Arguments 2 and 3 are inclusive ranks; negative ranks count from the end. */
 export function removeByRank(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   let first = args.clampedInteger(2);

@@ -1,6 +1,6 @@
 /**
- * Members with scores that a command has gathered: the result of an operation over several keys, or what is to
- * be stored where it may have come from. Kept and used again, as {@link MemberBuffer} is.
+ * A reusable buffer of members and scores, built on {@link MemberBuffer}. It holds the result of an operation on
+ * several keys, or a result that may overwrite its source key.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
@@ -12,13 +12,13 @@ import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 const INITIAL_MEMBERS = 64;
-/** More scores than this are freed after the command. */
+/** A score array larger than this is freed after the command. */
 const KEPT_MEMBERS = 4096;
 
-/** How the scores of one member in several keys become one. */
+/** How a member's scores from several keys are combined. */
 export type Aggregate = 'SUM' | 'MIN' | 'MAX';
 
-/** Two scores of one member as one; as in Redis, infinities that cancel each other sum up to 0. */
+/** Combines two scores. As in Redis, the sum of opposite infinities is 0. */
 export function aggregated(aggregate: Aggregate, one: number, other: number): number {
   if (aggregate === 'MIN') return other < one ? other : one;
   if (aggregate === 'MAX') return other > one ? other : one;
@@ -34,7 +34,7 @@ export class ScoredMembers {
     return this.#members.count;
   }
 
-  /** Forgets everything. */
+  /** Starts a new, empty result. */
   clear(context: CommandContext): void {
     this.#members.clear(context);
   }
@@ -44,13 +44,13 @@ export class ScoredMembers {
     this.#members.release();
   }
 
-  /** Puts in a member that is not in. */
+  /** Adds a member, which must not be present. */
   append(member: ByteRange, score: number): void {
     this.#members.append(member.bytes, member.start, member.end);
     if (!this.#members.overflowed) this.#setScore(this.#members.places - 1, score);
   }
 
-  /** Puts in a member, or combines its score with the one that it has. */
+  /** Adds a member, or combines the score with its existing score. */
   combine(member: ByteRange, score: number, aggregate: Aggregate): void {
     const isNew = this.#members.add(member.bytes, member.start, member.end);
     if (this.#members.overflowed) return;
@@ -59,12 +59,12 @@ export class ScoredMembers {
     this.#setScore(place, combined);
   }
 
-  /** Takes out a member, if it is in. */
+  /** Removes a member if it is present. */
   remove(member: ByteRange): void {
     this.#members.remove(member.bytes, member.start, member.end);
   }
 
-  /** Replies with the members by score, then bytes. */
+  /** Replies with the members, sorted by score and then by bytes. */
   reply(context: CommandContext, withScores: boolean): void {
     if (!this.#refused(context)) this.#reply(context, withScores);
     this.#release();
@@ -80,7 +80,7 @@ export class ScoredMembers {
     }
   }
 
-  /** They become the key of argument 1, whatever that was; replies how many they are. */
+  /** Replaces the key in argument 1, whatever its type, with the members and replies with their count. */
   store(context: CommandContext, event: KeyEvent): void {
     const fits =
       !this.#refused(context) && mayStore(context, 1, this.count, this.#members.byteLength);
@@ -121,7 +121,7 @@ export class ScoredMembers {
     this.#scores[place] = score;
   }
 
-  /** The places of what is in, in the order of a sorted set. */
+  /** Returns the buffer indexes of the present members, in sorted-set order. */
   #sorted(): Int32Array {
     const members = this.#members;
     const scores = this.#scores;

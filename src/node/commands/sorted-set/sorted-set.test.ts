@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Engine } from '#node/commands/testing/engine.ts';
 
-test('GT, LT, NX and XX say which scores are set; CH counts the changed ones too', () => {
+test('GT, LT, NX and XX select which scores are set, and CH also counts updates', () => {
   const engine = new Engine();
   const add = (...words: string[]): string => engine.call('ZADD', 'z', ...words);
   expect(add('XX', '1', 'a')).toBe(':0\r\n');
@@ -27,7 +27,7 @@ test('GT, LT, NX and XX say which scores are set; CH counts the changed ones too
   expect(add('NX', 'XX', '1', 'a')).toMatch(/^-ERR XX and NX options/);
 });
 
-test('a condition that fails makes ZADD INCR answer null', () => {
+test('ZADD INCR returns null if a condition fails', () => {
   const engine = new Engine();
   expect(engine.call('ZADD', 'z', 'INCR', '2', 'a')).toBe('$1\r\n2\r\n');
   expect(engine.call('ZADD', 'z', 'NX', 'INCR', '2', 'a')).toBe('$-1\r\n');
@@ -37,13 +37,13 @@ test('a condition that fails makes ZADD INCR answer null', () => {
   expect(engine.call('ZINCRBY', 'z', '-inf', 'a')).toMatch('not a number (NaN)');
 });
 
-test('one bad score and nothing is added', () => {
+test('ZADD adds nothing if any score is invalid', () => {
   const engine = new Engine();
   expect(engine.call('ZADD', 'z', '1', 'a', 'x', 'b')).toBe('-ERR value is not a valid float\r\n');
   expect(engine.call('EXISTS', 'z')).toBe(':0\r\n');
 });
 
-test('a member may be added and then changed by the same line', () => {
+test('one ZADD can add a member and then update it', () => {
   const engine = new Engine();
   expect(engine.call('ZADD', 'z', 'GT', '1', 'a', '3', 'a', '2', 'a')).toBe(':1\r\n');
   expect(engine.call('ZSCORE', 'z', 'a')).toBe('$1\r\n3\r\n');
@@ -64,7 +64,7 @@ test('scores are doubles in RESP3 and nested with their members', () => {
   expect(engine.call('EXISTS', 'z')).toBe(':0\r\n');
 });
 
-test('an operation may store where one of its sources was', () => {
+test('a stored result can overwrite one of its sources', () => {
   const engine = new Engine();
   engine.call('ZADD', '{k}a', '1', 'x', '2', 'y');
   engine.call('SADD', '{k}b', 'y', 'z');
@@ -80,7 +80,7 @@ test('an operation may store where one of its sources was', () => {
   expect(engine.call('EXISTS', '{k}a')).toBe(':0\r\n');
 });
 
-test('ZDIFF of large and small keys is the same whichever way it is found', () => {
+test('ZDIFF of one large key and many small keys returns the correct members', () => {
   const engine = new Engine();
   for (let i = 0; i < 300; i++) engine.call('ZADD', '{d}a', String(i), `m${i}`);
   for (let key = 0; key < 8; key++) {
@@ -95,7 +95,7 @@ test('ZDIFF of large and small keys is the same whichever way it is found', () =
   expect(engine.call('ZDIFF', '2', '{d}a', '{d}a')).toBe('*0\r\n');
 });
 
-test('ZRANDMEMBER draws without repetition, or with it when the count is negative', () => {
+test('ZRANDMEMBER returns distinct members, and allows repeats if the count is negative', () => {
   const engine = new Engine();
   for (let i = 0; i < 100; i++) engine.call('ZADD', 'z', String(i), `m${i}`);
   const draw = (count: string): string[] =>
@@ -115,7 +115,7 @@ test('ZRANDMEMBER draws without repetition, or with it when the count is negativ
   expect(draw('-500').length).toBe(500);
 });
 
-test('W9: ZRANDMEMBER does not fill the memory', () => {
+test('W9: ZRANDMEMBER rejects a count that would exhaust memory', () => {
   const engine = new Engine();
   engine.call('ZADD', 'z', '1', 'm');
   expect(engine.call('ZRANDMEMBER', 'z', '-4611686018427387903')).toBe(
@@ -123,7 +123,7 @@ test('W9: ZRANDMEMBER does not fill the memory', () => {
   );
 });
 
-test('removing a range removes the key with its last member', () => {
+test('removing a range deletes the key if no member remains', () => {
   const engine = new Engine();
   const fill = (): void => {
     for (let i = 0; i < 200; i++) engine.call('ZADD', 'z', String(i), `m${i}`);
@@ -139,7 +139,7 @@ test('removing a range removes the key with its last member', () => {
   expect(engine.call('EXISTS', 'z')).toBe(':0\r\n');
 });
 
-test('the scores that ZSCAN prints have 17 digits once it is a skiplist', () => {
+test('ZSCAN prints scores with 17 digits once the encoding is skiplist', () => {
   const engine = new Engine();
   engine.call('ZADD', 'z', '0.1', 'a');
   expect(engine.call('ZSCAN', 'z', '0')).toMatch('\r\n$3\r\n0.1\r\n');

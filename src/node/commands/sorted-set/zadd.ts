@@ -1,4 +1,4 @@
-/** ZADD: gives members scores, with conditions. */
+/** Implements ZADD, which adds members to a sorted set or updates their scores. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { addScores } from './add-scores.ts';
 
@@ -11,8 +11,9 @@ export const zadd: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: 'Gives members their scores, with conditions.',
-  complexity: 'O(log(N)) a member, N = members of the sorted set',
+  summary:
+    'Sets the scores of sorted-set members, adding new members, subject to optional conditions.',
+  complexity: 'O(log(N)) per member, N = members of the sorted set',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['sortedset', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

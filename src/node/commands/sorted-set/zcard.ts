@@ -1,4 +1,4 @@
-/** ZCARD: how many members there are. */
+/** Implements ZCARD, which counts the members of a sorted set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 
@@ -13,7 +13,7 @@ export const zcard: CommandSpec = {
   arity: 2,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: 'How many members a sorted set has.',
+  summary: 'Counts the members of a sorted set.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],

@@ -1,4 +1,4 @@
-/** ZCOUNT: how many members have a score within a range. */
+/** Implements ZCOUNT, which counts the members whose scores are in a range. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ScoreBounds } from './bounds.ts';
@@ -28,7 +28,7 @@ export const zcount: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '2.0.0',
-  summary: 'How many members have scores between two bounds.',
+  summary: 'Counts the sorted-set members whose scores are between two bounds.',
   complexity: 'O(log(N)), N = members',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],

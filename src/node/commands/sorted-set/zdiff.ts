@@ -1,4 +1,4 @@
-/** ZDIFF: the members of the first key that no other has. */
+/** Implements ZDIFF, which returns the members of the first sorted set that are in none of the others. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { operate } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const zdiff: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'What the first has and no other, with its scores.',
-  complexity: 'O(N + M*log(M)), N = members of all, M = those found',
+  summary: 'Returns the members of the first sorted set that are in none of the others.',
+  complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [

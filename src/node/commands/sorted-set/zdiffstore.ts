@@ -1,4 +1,4 @@
-/** ZDIFFSTORE: makes a key of the members of the first key that no other has. */
+/** Implements ZDIFFSTORE, which stores the difference of sorted sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { operate } from './operations.ts';
 
@@ -11,8 +11,9 @@ export const zdiffstore: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'Makes a sorted set of what the first has and no other.',
-  complexity: 'O(N + M*log(M)), N = members of all, M = those found',
+  summary:
+    'Stores the members of the first sorted set that are in none of the others in a destination key.',
+  complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['write', 'denyoom'],
   categories: ['sortedset', 'write'],
   keys: [

@@ -1,4 +1,4 @@
-/** ZINCRBY: adds to the score of a member. */
+/** Implements ZINCRBY, which adds a number to the score of a sorted-set member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { addScores } from './add-scores.ts';
 
@@ -11,7 +11,7 @@ export const zincrby: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: "Adds to a member's score; none counts as 0.",
+  summary: 'Adds a number to the score of a sorted-set member; a missing member counts as 0.',
   complexity: 'O(log(N)), N = members',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['sortedset', 'write'],

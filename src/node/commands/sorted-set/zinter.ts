@@ -1,4 +1,4 @@
-/** ZINTER: the members that all of several keys have. */
+/** Implements ZINTER, which returns the members that are in all the given sorted sets. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
@@ -11,8 +11,9 @@ export const zinter: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'What all of these have, with scores put together.',
-  complexity: 'O(N*K + M*log(M)), N = members of the smallest, K = keys, M = those found',
+  summary: 'Returns the members that are in all the given sorted sets, combining their scores.',
+  complexity:
+    'O(N*K + M*log(M)), N = members of the smallest key, K = keys, M = members in the result',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [

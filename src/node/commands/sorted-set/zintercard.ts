@@ -1,4 +1,4 @@
-/** ZINTERCARD: how many members all of several keys have, counted up to a limit. */
+/** Implements ZINTERCARD, which counts the members that are in all the given sorted sets, up to an optional limit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { operate } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const zintercard: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '7.0.0',
-  summary: 'How many members all of these have, up to a limit.',
-  complexity: 'O(N*K), N = members of the smallest, K = keys',
+  summary: 'Counts the members that are in all the given sorted sets, up to an optional limit.',
+  complexity: 'O(N*K), N = members of the smallest key, K = keys',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [

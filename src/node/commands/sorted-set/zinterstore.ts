@@ -1,4 +1,4 @@
-/** ZINTERSTORE: makes a key of the members that all of several have. */
+/** Implements ZINTERSTORE, which stores the intersection of sorted sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
@@ -11,8 +11,10 @@ export const zinterstore: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '2.0.0',
-  summary: 'Makes a sorted set of what all of these have, with scores put together.',
-  complexity: 'O(N*K + M*log(M)), N = members of the smallest, K = keys, M = those found',
+  summary:
+    'Stores the members that are in all the given sorted sets in a destination key, combining their scores.',
+  complexity:
+    'O(N*K + M*log(M)), N = members of the smallest key, K = keys, M = members in the result',
   flags: ['write', 'denyoom'],
   categories: ['sortedset', 'write'],
   keys: [

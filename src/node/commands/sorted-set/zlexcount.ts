@@ -1,4 +1,4 @@
-/** ZLEXCOUNT: how many members, all of one score, lie within a range. */
+/** Implements ZLEXCOUNT, which counts the members in a lexicographic range. It assumes that all scores are equal. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { MemberBounds } from './bounds.ts';
@@ -28,7 +28,7 @@ export const zlexcount: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '2.8.9',
-  summary: 'How many members stand between two, by their bytes.',
+  summary: 'Counts the sorted-set members in a lexicographic range.',
   complexity: 'O(log(N)), N = members',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],

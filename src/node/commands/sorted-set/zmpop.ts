@@ -1,4 +1,4 @@
-/** ZMPOP: takes members out of the first of several sorted sets that is there. */
+/** Implements ZMPOP, which pops members from the first non-empty sorted set among several keys. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popFirst, readPopFirst } from './pop-first.ts';
 
@@ -12,8 +12,9 @@ export const zmpop: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '7.0.0',
-  summary: 'Takes lowest or highest members out of the first of these sorted sets that has any.',
-  complexity: 'O(K + M*log(N)), K = keys, N = members, M = those taken',
+  summary:
+    'Pops the lowest- or highest-scoring members of the first non-empty sorted set among the given keys.',
+  complexity: 'O(K + M*log(N)), K = keys, N = members, M = members popped',
   flags: ['write'],
   categories: ['sortedset', 'write'],
   keys: [

@@ -1,4 +1,4 @@
-/** ZMSCORE: the scores of several members. */
+/** Implements ZMSCORE, which returns the scores of several sorted-set members. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 
@@ -18,7 +18,7 @@ export const zmscore: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'The scores of several members, null where there is none.',
+  summary: 'Returns the scores of the given sorted-set members, with null for each missing member.',
   complexity: 'O(N), N = members named',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],

@@ -1,4 +1,4 @@
-/** ZPOPMIN: takes out the members with the lowest scores. */
+/** Implements ZPOPMIN, which removes and returns the lowest-scoring members of a sorted set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { popFromKey } from './pop-members.ts';
 
@@ -11,8 +11,8 @@ export const zpopmin: CommandSpec = {
   arity: -2,
   group: 'sorted-set',
   since: '5.0.0',
-  summary: 'Takes out members with the lowest scores.',
-  complexity: 'O(M*log(N)), N = members, M = those taken',
+  summary: 'Removes and returns the lowest-scoring members of a sorted set.',
+  complexity: 'O(M*log(N)), N = members, M = members popped',
   flags: ['write', 'fast'],
   categories: ['sortedset', 'write'],
   keys: [

@@ -1,16 +1,16 @@
-/** ZRANDMEMBER: members by chance. */
+/** Implements ZRANDMEMBER, which returns random members of a sorted set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
-/** More members than this are not drawn with repetition: one small command must not fill the memory (rule W9). */
+/** The maximum count when repeats are allowed, so that one small command cannot exhaust memory (rule W9). */
 const MOST_REPEATED = 2 ** 22;
-/** Drawn ranks are kept on the JavaScript heap. For more than this, a pass over the set needs no memory. */
+/** Drawn ranks are kept on the JavaScript heap. Larger counts use one pass over the set, which needs no memory. */
 const MOST_DRAWN = 2 ** 18;
 const LEAST_COUNT = -0x7fff_ffff_ffff_ffffn;
-/** Redis halves the range of counts when each member brings its score. */
+/** With WITHSCORES, Redis halves the allowed range of the count. */
 const LARGEST_PAIRS = 2 ** 62;
-/** Up to this part of a sorted set is drawn rank by rank; of more, each member gets its chance in turn. */
+/** Below this fraction of the sorted set, ranks are drawn one by one. Larger samples use one pass over all members. */
 const FEW = 1 / 8;
 
 function run(context: CommandContext): void {
@@ -64,7 +64,7 @@ function replyRepeated(context: CommandContext, count: number, withScores: boole
   }
 }
 
-/** Draws ranks until enough different ones have come. */
+/** Draws random ranks until there are `count` distinct ones. */
 function replyFew(context: CommandContext, count: number, withScores: boolean): void {
   const { random, sortedSets } = context.keyspace;
   const drawn = new Set<number>();
@@ -77,7 +77,7 @@ function replyFew(context: CommandContext, count: number, withScores: boolean): 
   }
 }
 
-/** Each member is taken with the chance that is left for it. */
+/** Selection sampling: takes each member with probability (members still needed) / (members remaining). */
 function replyMany(context: CommandContext, count: number, withScores: boolean): void {
   const { random, sortedSets } = context.keyspace;
   let wanted = count;
@@ -96,8 +96,8 @@ export const zrandmember: CommandSpec = {
   arity: -2,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'Members by chance, with their scores if asked.',
-  complexity: 'O(N), N = members returned, or all of them when many are asked for',
+  summary: 'Returns random members of a sorted set, optionally with their scores.',
+  complexity: 'O(N), N = members returned, or all members if the count is large',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

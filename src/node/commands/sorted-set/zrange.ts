@@ -1,4 +1,4 @@
-/** ZRANGE: members within a range of ranks, scores or members. */
+/** Implements ZRANGE, which returns the sorted-set members in a rank, score or lexicographic range. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
@@ -11,8 +11,9 @@ export const zrange: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: 'Members by position, score or bytes, from either side.',
-  complexity: 'O(log(N)+M), N = members, M = those returned',
+  summary:
+    'Returns the sorted-set members in a rank, score or lexicographic range, in either order.',
+  complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** ZRANGEBYLEX: members, all of one score, within a range. */
+/** Implements ZRANGEBYLEX, which returns the members in a lexicographic range. It assumes that all scores are equal. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
@@ -12,8 +12,8 @@ export const zrangebylex: CommandSpec = {
   group: 'sorted-set',
   since: '2.8.9',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `BYLEX` argument' },
-  summary: 'Members between two, by their bytes.',
-  complexity: 'O(log(N)+M), N = members, M = those returned',
+  summary: 'Returns the sorted-set members in a lexicographic range, in ascending order.',
+  complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

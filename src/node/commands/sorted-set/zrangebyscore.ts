@@ -1,4 +1,4 @@
-/** ZRANGEBYSCORE: members within a range of scores. */
+/** Implements ZRANGEBYSCORE, which returns the members whose scores are in a range. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
@@ -12,8 +12,8 @@ export const zrangebyscore: CommandSpec = {
   group: 'sorted-set',
   since: '1.0.5',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `BYSCORE` argument' },
-  summary: 'Members with scores between two bounds, lowest first.',
-  complexity: 'O(log(N)+M), N = members, M = those returned',
+  summary: 'Returns the sorted-set members whose scores are between two bounds, lowest first.',
+  complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** ZRANGESTORE: makes a key of the members of another within a range. */
+/** Implements ZRANGESTORE, which copies a range of a sorted set to a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { RangeQuery } from './range-query.ts';
@@ -21,7 +21,7 @@ function gather(context: CommandContext): void {
   query.locate(context);
   const { sortedSets } = context.keyspace;
   const { count, rank, reverse } = query;
-  // the order in which a sorted set is built is of no consequence
+  // Always iterate forward, because the insertion order does not affect the result.
   if (count > 0) sortedSets.seek(reverse ? rank - count + 1 : rank);
   for (let left = count; left > 0; left--) {
     result.append(sortedSets.member, sortedSets.score);
@@ -34,8 +34,8 @@ export const zrangestore: CommandSpec = {
   arity: -5,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'Makes a sorted set of what ZRANGE finds.',
-  complexity: 'O(log(N)+M), N = members, M = those stored',
+  summary: 'Copies the members that ZRANGE would return, with their scores, to a destination key.',
+  complexity: 'O(log(N)+M), N = members, M = members stored',
   flags: ['write', 'denyoom'],
   categories: ['sortedset', 'write'],
   keys: [

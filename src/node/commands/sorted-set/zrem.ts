@@ -1,4 +1,4 @@
-/** ZREM: removes members. */
+/** Implements ZREM, which removes members from a sorted set. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
@@ -16,7 +16,7 @@ function run(context: CommandContext): void {
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
   let removed = 0;
-  // when the last member goes, so does the key, and the rest are not found
+  // Removing the last member deletes the key, so any remaining members are not found.
   for (let i = 2; i < args.count; i++) {
     if (sortedSets.remove(bytes, keyStart, keyEnd, bytes, args.start(i), args.end(i))) removed++;
   }
@@ -29,8 +29,8 @@ export const zrem: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: 'Removes members; the sorted set goes with the last one.',
-  complexity: 'O(M*log(N)), M = members given, N = all',
+  summary: 'Removes members from a sorted set, and deletes the key if no member remains.',
+  complexity: 'O(M*log(N)), M = members given, N = members of the sorted set',
   flags: ['write', 'fast'],
   categories: ['sortedset', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,6 @@
-/** ZREMRANGEBYLEX: removes the members, all of one score, within a range. */
+/**
+ * Implements ZREMRANGEBYLEX, which removes the members in a lexicographic range. It assumes that all scores are equal.
+ */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { MemberBounds } from './bounds.ts';
@@ -15,8 +17,8 @@ export const zremrangebylex: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '2.8.9',
-  summary: 'Removes members between two, by their bytes.',
-  complexity: 'O(M*log(N)), N = members, M = those removed',
+  summary: 'Removes the sorted-set members in a lexicographic range.',
+  complexity: 'O(M*log(N)), N = members, M = members removed',
   flags: ['write'],
   categories: ['sortedset', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

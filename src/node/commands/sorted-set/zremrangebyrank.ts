@@ -1,4 +1,4 @@
-/** ZREMRANGEBYRANK: removes the members within a range of ranks. */
+/** Implements ZREMRANGEBYRANK, which removes the members in a range of ranks. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { removeByRank } from './remove-range.ts';
 
@@ -9,8 +9,8 @@ export const zremrangebyrank: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '2.0.0',
-  summary: 'Removes members by position.',
-  complexity: 'O(M*log(N)), N = members, M = those removed',
+  summary: 'Removes the sorted-set members between two ranks.',
+  complexity: 'O(M*log(N)), N = members, M = members removed',
   flags: ['write'],
   categories: ['sortedset', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** ZREMRANGEBYSCORE: removes the members within a range of scores. */
+/** Implements ZREMRANGEBYSCORE, which removes the members whose scores are in a range. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { ScoreBounds } from './bounds.ts';
@@ -15,8 +15,8 @@ export const zremrangebyscore: CommandSpec = {
   arity: 4,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: 'Removes members with scores between two bounds.',
-  complexity: 'O(M*log(N)), N = members, M = those removed',
+  summary: 'Removes the sorted-set members whose scores are between two bounds.',
+  complexity: 'O(M*log(N)), N = members, M = members removed',
   flags: ['write'],
   categories: ['sortedset', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

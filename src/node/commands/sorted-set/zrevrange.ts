@@ -1,4 +1,4 @@
-/** ZREVRANGE: members within a range of ranks, the highest first. */
+/** Implements ZREVRANGE, which returns the members in a range of ranks, highest score first. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
@@ -12,8 +12,8 @@ export const zrevrange: CommandSpec = {
   group: 'sorted-set',
   since: '1.2.0',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `REV` argument' },
-  summary: 'Members by position, highest scores first.',
-  complexity: 'O(log(N)+M), N = members, M = those returned',
+  summary: 'Returns the sorted-set members between two ranks, highest score first.',
+  complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

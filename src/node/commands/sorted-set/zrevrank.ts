@@ -1,4 +1,4 @@
-/** ZREVRANK: how many members stand after one. */
+/** Implements ZREVRANK, which returns the zero-based rank of a member, counted from the highest score. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRank } from './rank.ts';
 
@@ -11,7 +11,7 @@ export const zrevrank: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '2.0.0',
-  summary: 'How many members stand before one, highest scores first.',
+  summary: 'Returns the zero-based rank of a sorted-set member, counted from the highest score.',
   complexity: 'O(log(N)), N = members',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],

@@ -1,4 +1,4 @@
-/** ZSCAN: a step of a walk over the members of a sorted set and their scores. */
+/** Implements ZSCAN, which iterates over the members and scores of a sorted set with a cursor. */
 import { type Elements, scanCollection } from '#node/commands/scan-collection.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { formatDouble, formatSeventeenDigits } from '#node/resp/number.ts';
@@ -17,7 +17,7 @@ function open({ keyspace, reply }: CommandContext): Elements {
     reply: () => {
       const { score } = sortedSets;
       reply.bulk(member.bytes, member.start, member.end);
-      // as in Redis, only those of a small one are printed as elsewhere
+      // As in Redis, only a listpack uses the normal score format. Larger sets print 17 digits.
       reply.bulkLatin1(isSmall ? formatDouble(score) : formatSeventeenDigits(score));
       return 2;
     },
@@ -33,8 +33,8 @@ export const zscan: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '2.8.0',
-  summary: 'Goes over a sorted set in steps, by a cursor.',
-  complexity: 'O(1) a step, O(N) for all, N = members',
+  summary: 'Returns the next members and scores of a cursor-based scan of a sorted set.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = members',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** ZSCORE: the score of a member. */
+/** Implements ZSCORE, which returns the score of a sorted-set member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 

@@ -1,4 +1,4 @@
-/** ZUNION: the members that any of several keys has. */
+/** Implements ZUNION, which returns the members that are in any of the given sorted sets. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
@@ -11,8 +11,8 @@ export const zunion: CommandSpec = {
   arity: -3,
   group: 'sorted-set',
   since: '6.2.0',
-  summary: 'What any of these has, with scores put together.',
-  complexity: 'O(N + M*log(M)), N = members of all, M = those found',
+  summary: 'Returns the members that are in any of the given sorted sets, combining their scores.',
+  complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['readonly'],
   categories: ['read', 'sortedset'],
   keys: [

@@ -1,4 +1,4 @@
-/** ZUNIONSTORE: makes a key of the members that any of several has. */
+/** Implements ZUNIONSTORE, which stores the union of sorted sets in a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
@@ -11,8 +11,9 @@ export const zunionstore: CommandSpec = {
   arity: -4,
   group: 'sorted-set',
   since: '2.0.0',
-  summary: 'Makes a sorted set of what any of these has, with scores put together.',
-  complexity: 'O(N + M*log(M)), N = members of all, M = those found',
+  summary:
+    'Stores the members that are in any of the given sorted sets in a destination key, combining their scores.',
+  complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['write', 'denyoom'],
   categories: ['sortedset', 'write'],
   keys: [

@@ -1,8 +1,14 @@
-/** The consumer that a command is about, which is made when it is not there. */
+/**
+ * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
+ * changes.
+ */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
 
-/** Goes to the consumer that argument `nameAt` names, in the group gone to of the key of argument `keyAt`. */
+/**
+ * Selects the consumer named by argument `nameAt` in the current group of the key in argument `keyAt`, creating it if
+ * needed.
+ */
 export function useConsumer(context: CommandContext, keyAt: number, nameAt: number): void {
   const { args, keyspace } = context;
   const groups = keyspace.streamGroups;
@@ -18,12 +24,13 @@ export function useConsumer(context: CommandContext, keyAt: number, nameAt: numb
   }
 }
 
-/** Size of the effect that moves one entry, besides the names of key, group and consumer. */
+/** The size of the effect that changes one pending entry, excluding the key, group and consumer names. */
 const EFFECT_BYTES = 48;
 
 /**
- * How many pending entries one command may claim, redeliver or acknowledge within the limit on its effects.
- * @param groupAt the argument that names the group; the consumer's name follows
+ * Returns the number of pending entries that one command may claim, redeliver or acknowledge within the limit on its
+ * effects.
+ * @param groupAt the argument that names the group. The consumer's name follows it.
  */
 export function mostMoved(
   { args, keyspace, session }: CommandContext,

@@ -1,4 +1,4 @@
-/** The id that XADD gives an entry: `*`, `ms-*`, or one that the client names. */
+/** Parses the ID argument of XADD (`*`, `ms-*` or an explicit ID) and chooses the ID of the new entry. */
 import { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { isCharacter, readId } from './id-argument.ts';
@@ -7,14 +7,14 @@ import { ERRORS } from '#node/resp/errors.ts';
 const STAR = 0x2a;
 const MINUS = 0x2d;
 
-/** One is made and used again. */
+/** One instance is reused for all commands. */
 export class EntryId {
   readonly id = new StreamId();
   #given: 'nothing' | 'ms' | 'all' = 'nothing';
-  /** Of those with the given milliseconds. */
+  /** The highest ID with the given milliseconds. */
   readonly #highest = new StreamId();
 
-  /** Reads argument `i`; false when it is none, and the error has been written. */
+  /** Parses argument `i`. Writes an error and returns false if it is invalid. */
   read(context: CommandContext, i: number): boolean {
     const { args, reply } = context;
     if (isCharacter(args, i, STAR)) {
@@ -31,14 +31,14 @@ export class EntryId {
     return false;
   }
 
-  /** It is 0-0, which no entry has. */
+  /** True if the ID is 0-0, which no entry may have. */
   get isNone(): boolean {
     return this.#given === 'all' && this.id.isLowest;
   }
 
   /**
-   * Makes `id` that of the next entry after `last`, which is not the highest one; false when what was given is not
-   * above that. Times never go back: an id of now that is not above the last is that one's next.
+   * Sets `id` to the ID for the entry after `last`, which must not be the maximum ID. Returns false if the given ID is
+   * not above `last`. IDs never decrease: if the current time is not above `last`, the successor of `last` is used.
    */
   choose(last: StreamId, nowMs: number): boolean {
     const { id } = this;

@@ -1,4 +1,4 @@
-/** Ids as arguments and in replies, with Redis' words for those that are none. */
+/** Parses stream IDs in arguments, with the Redis error messages, and writes IDs to replies. */
 import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -8,37 +8,39 @@ import type { ReplyWriter } from '#node/resp/reply.ts';
 const MINUS = 0x2d;
 const PLUS = 0x2b;
 const PARENTHESIS = 0x28;
-/** Redis does not look at more. */
+/** Redis rejects longer IDs. */
 const MOST_BYTES = 127;
 
 const text = new Uint8Array(LONGEST_ID_TEXT);
 
-/** Argument `i` as the id of one entry; false when it is none, and nothing is written. */
+/** Parses argument `i` as an entry ID. Returns false without writing an error if it is invalid. */
 export function parseId(args: Arguments, i: number, id: StreamId): boolean {
   return args.length(i) <= MOST_BYTES && id.read(args.bytes, args.start(i), args.end(i));
 }
 
-/** {@link parseId}; answers the error. */
+/** Like {@link parseId}, but writes the error. */
 export function readId({ args, reply }: CommandContext, i: number, id: StreamId): boolean {
   if (parseId(args, i, id)) return true;
   reply.error(ERRORS.invalidStreamId);
   return false;
 }
 
-/** {@link readId} of the arguments from `first` on: that none is wrong is known before anything changes. */
+/**
+ * Validates the arguments from `first` onward with {@link readId}, so that errors are found before anything changes.
+ */
 export function checkIds(context: CommandContext, first: number, id: StreamId): boolean {
   for (let i = first; i < context.args.count; i++) if (!readId(context, i, id)) return false;
   return true;
 }
 
-/** Is argument `i` this one character? */
+/** Returns true if argument `i` is exactly this character. */
 export function isCharacter(args: Arguments, i: number, character: number): boolean {
   return args.length(i) === 1 && args.bytes[args.start(i)] === character;
 }
 
 /**
- * Argument `i` as an id, or as `-` or `+`, the lowest and the highest. `missing` says which sequence number one
- * without any has. Answers the error.
+ * Parses argument `i` as an ID, `-` (the lowest ID) or `+` (the highest ID). `missing` selects the sequence number if
+ * the ID has none. Writes an error and returns false if it is invalid.
  */
 export function readOpenId(
   { args, reply }: CommandContext,
@@ -58,7 +60,10 @@ export function readOpenId(
   return true;
 }
 
-/** Argument `i` as the lowest id of a range; `(` before it leaves it out. Answers the error. */
+/**
+ * Parses argument `i` as the start of a range. A leading `(` makes it exclusive. Writes an error and returns false if
+ * it is invalid.
+ */
 export function readRangeStart(context: CommandContext, i: number, id: StreamId): boolean {
   if (!isExclusive(context.args, i)) return readOpenId(context, i, id, 'lowest');
   if (!readExclusive(context, i, id, 'lowest')) return false;
@@ -67,7 +72,7 @@ export function readRangeStart(context: CommandContext, i: number, id: StreamId)
   return false;
 }
 
-/** The same for the highest id of a range. */
+/** Like {@link readRangeStart}, for the end of a range. */
 export function readRangeEnd(context: CommandContext, i: number, id: StreamId): boolean {
   if (!isExclusive(context.args, i)) return readOpenId(context, i, id, 'highest');
   if (!readExclusive(context, i, id, 'highest')) return false;
@@ -93,7 +98,7 @@ function readExclusive(
   return isId;
 }
 
-/** The id as a bulk string. */
+/** Writes the ID as a bulk string. */
 export function replyId(reply: ReplyWriter, id: StreamId): void {
   reply.bulk(text, 0, id.write(text, 0));
 }

@@ -1,4 +1,4 @@
-/** What XRANGE and XREVRANGE do. */
+/** Shared implementation of XRANGE and XREVRANGE, which return the stream entries between two IDs. */
 import { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -8,7 +8,7 @@ import { findStream, replyEntries, replyEntry } from './replies.ts';
 const start = new StreamId();
 const end = new StreamId();
 
-/** The two ids stand in the order in which the entries are given. */
+/** The two ID arguments are in the same order as the returned entries. */
 export function replyRange(context: CommandContext, reverse: boolean): void {
   const { reply } = context;
   if (!readRangeStart(context, reverse ? 3 : 2, start)) return;
@@ -43,7 +43,7 @@ function replyBackwards(context: CommandContext, most: number): void {
   reply.endArray(at, count);
 }
 
-/** COUNT: how many entries are wanted; undefined when something is wrong, and the error has been written. */
+/** Parses COUNT and returns the maximum number of entries. Writes an error and returns undefined if it is invalid. */
 function readMost({ args, reply }: CommandContext): number | undefined {
   let most = Number.MAX_SAFE_INTEGER;
   for (let i = 4; i < args.count; i += 2) {

@@ -1,4 +1,4 @@
-/** The arguments of XREAD and XREADGROUP, in the order in which Redis finds fault with them. */
+/** Parses the arguments of XREAD and XREADGROUP. Errors are detected in the same order as in Redis. */
 import { timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -14,19 +14,19 @@ export function firstStreamKey(args: Arguments): number {
 }
 
 export class ReadOptions {
-  /** What is read for a group: argument `groupAt` names it, the next one the consumer; 0 for none. */
+  /** The argument index of the group name, which the consumer name follows. 0 if there is no group. */
   groupAt = 0;
-  /** What is delivered is acknowledged at once (NOACK). */
+  /** NOACK: delivered entries are acknowledged immediately. */
   acknowledged = false;
-  /** Entries of each stream at most. */
+  /** The maximum number of entries per stream. */
   most = Number.MAX_SAFE_INTEGER;
-  /** BLOCK, 0 for ever; -1 when it was not given. */
+  /** The BLOCK timeout. 0 means no timeout; -1 means that BLOCK was not given. */
   timeoutMs = -1;
-  /** The first key; the ids begin `streamCount` arguments later. */
+  /** The argument index of the first key. The IDs begin `streamCount` arguments later. */
   keysAt = 0;
   streamCount = 0;
 
-  /** False when something is wrong, and the error has been written. */
+  /** Parses all arguments. Writes an error and returns false if they are invalid. */
   read(context: CommandContext, forGroup: boolean): boolean {
     const { args, reply } = context;
     this.groupAt = 0;
@@ -47,7 +47,7 @@ export class ReadOptions {
     return false;
   }
 
-  /** Reads the option at `at`; where the next one is, or -1. */
+  /** Parses the option at `at`. Returns the index of the next option, or -1 after an error. */
   #readOption(context: CommandContext, at: number, forGroup: boolean): number {
     const { args } = context;
     const more = args.count - at - 1;

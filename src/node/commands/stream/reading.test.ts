@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 
-/** A host with a stream `s` without entries, which the group `g` reads, and a client that writes. */
+/** Creates a host with an empty stream `s` and a group `g`, and a client that writes. */
 function setUp(): { host: TestHost; writer: TestClient } {
   const host = new TestHost();
   const writer = host.connect();
@@ -9,7 +9,7 @@ function setUp(): { host: TestHost; writer: TestClient } {
   return { host, writer };
 }
 
-/** A client that waits for the next entry of `s`, for itself or as a consumer of `g`. */
+/** Blocks a client on the next entry of `s`, with XREAD or as a consumer of `g`. */
 function waiting(host: TestHost, consumer = '', ...options: string[]): () => string[] {
   const client = host.connect();
   const group = consumer === '' ? ['XREAD'] : ['XREADGROUP', 'GROUP', 'g', consumer];
@@ -18,7 +18,7 @@ function waiting(host: TestHost, consumer = '', ...options: string[]): () => str
   return () => client.connection.take().match(/\d+-\d+|^-[A-Z]+|^[*]-1/g) ?? [];
 }
 
-test('all who wait for themselves get an entry, and one of each group: who has waited longest', () => {
+test('a new entry goes to every blocked XREAD and to the longest-waiting consumer of each group', () => {
   const { host, writer } = setUp();
   const readers = [waiting(host), waiting(host, 'c1'), waiting(host, 'c2'), waiting(host)];
   writer.send('XADD', 's', '1-1', 'f', 'v');
@@ -27,7 +27,7 @@ test('all who wait for themselves get an entry, and one of each group: who has w
   expect(readers.map((take) => take())).toEqual([[], [], ['2-1'], []]);
 });
 
-test('several readers of a group share what a transaction adds', () => {
+test('blocked consumers of a group share the entries that a transaction adds', () => {
   const { host, writer } = setUp();
   const readers = [waiting(host, 'c1', 'COUNT', '1'), waiting(host, 'c2'), waiting(host, 'c3')];
   writer.send('MULTI');
@@ -36,7 +36,7 @@ test('several readers of a group share what a transaction adds', () => {
   expect(readers.map((take) => take())).toEqual([['1-1'], ['2-1', '3-1'], []]);
 });
 
-test('an entry that is gone when the transaction ends wakes nobody', () => {
+test('an entry that is added and deleted in one transaction wakes no reader', () => {
   const { host, writer } = setUp();
   const readers = [waiting(host), waiting(host, 'c1')];
   writer.send('MULTI');
@@ -55,14 +55,14 @@ test.each([
   ['RENAME s {s}t', '-NOGROUP'],
   ['XGROUP DESTROY s g', '-NOGROUP'],
   ['SET s v', '-WRONGTYPE'],
-])('%s ends the wait of a group with %s, and no other', (line, error) => {
+])('%s ends a blocked XREADGROUP with %s and leaves XREAD blocked', (line, error) => {
   const { host, writer } = setUp();
   const readers = [waiting(host), waiting(host, 'c1')];
   writer.send(...line.split(' '));
   expect(readers.map((take) => take())).toEqual([[], [error]]);
 });
 
-test('a group that is there again when the transaction ends is still waited for', () => {
+test('a consumer stays blocked if a transaction deletes and recreates its group', () => {
   const { host, writer } = setUp();
   const reader = waiting(host, 'c1');
   writer.send('MULTI');
@@ -74,7 +74,7 @@ test('a group that is there again when the transaction ends is still waited for'
   expect(reader()).toEqual(['1-1']);
 });
 
-test('in EXEC nobody waits', () => {
+test('XREAD and XREADGROUP do not block inside EXEC', () => {
   const { writer } = setUp();
   writer.send('MULTI');
   writer.send('XREAD', 'BLOCK', '0', 'STREAMS', 's', '$');
@@ -82,13 +82,13 @@ test('in EXEC nobody waits', () => {
   expect(writer.send('EXEC')).toBe('*2\r\n*-1\r\n*-1\r\n');
 });
 
-test('what a consumer has pending is given at once, even if that is nothing', () => {
+test("reading a consumer's pending entries does not block, even if there are none", () => {
   const { writer } = setUp();
   const read = ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '0'];
   expect(writer.send(...read)).toBe('*1\r\n*2\r\n$1\r\ns\r\n*0\r\n');
 });
 
-test('who watches a stream does not mind what its groups do', () => {
+test('consumer group changes do not abort a transaction that watches the stream', () => {
   const { host, writer } = setUp();
   const watcher = host.connect();
   writer.send('XADD', 's', '1-1', 'f', 'v');

@@ -1,10 +1,10 @@
-/** Entries of streams as replies show them, and the errors about keys and groups that are not there. */
+/** Helpers for stream commands that look up a stream or consumer group and write entries to the reply. */
 import type { StreamId } from '#node/data/stream/id.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 
-/** Goes to the stream that argument `keyAt` names. 'refused': it is of another type, and the error has been written. */
+/** Looks up the stream named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */
 export function findStream(context: CommandContext, keyAt: number): 'found' | 'none' | 'refused' {
   const { args, keyspace } = context;
   const type = keyspace.find(args.bytes, args.start(keyAt), args.end(keyAt));
@@ -14,12 +14,14 @@ export function findStream(context: CommandContext, keyAt: number): 'found' | 'n
   return 'refused';
 }
 
-/** Goes to the group that argument `groupAt` names, in the stream found last. */
+/** Finds the group named by argument `groupAt` in the most recently found stream. */
 export function findGroup({ args, keyspace }: CommandContext, groupAt: number): boolean {
   return keyspace.streamGroups.find(args.bytes, args.start(groupAt), args.end(groupAt));
 }
 
-/** Goes to the group of argument 2 in the stream of argument 1; false, with the error written, when there is none. */
+/**
+ * Finds the group in argument 2 of the stream in argument 1. Writes an error and returns false if it does not exist.
+ */
 export function findGroupOfKey(context: CommandContext): boolean {
   const found = findStream(context, 1);
   if (found === 'refused') return false;
@@ -29,7 +31,7 @@ export function findGroupOfKey(context: CommandContext): boolean {
   return false;
 }
 
-/** The entry gone to: its id, and its fields and values in turn. */
+/** Writes the current entry: its ID, then its alternating fields and values. */
 export function replyEntry({ keyspace, reply }: CommandContext): void {
   const { streams } = keyspace;
   reply.array(2);
@@ -41,7 +43,7 @@ export function replyEntry({ keyspace, reply }: CommandContext): void {
   }
 }
 
-/** Up to `most` entries from `from` to `to`, both inclusive. */
+/** Writes up to `most` entries from `from` to `to`, both inclusive. */
 export function replyEntries(
   context: CommandContext,
   from: StreamId,
@@ -52,7 +54,7 @@ export function replyEntries(
   else context.reply.array(0);
 }
 
-/** The same from the entry gone to on, and `most` is at least 1; returns how many there are. */
+/** Writes up to `most` entries (at least 1) from the current entry to `to`, and returns their number. */
 export function replyFromHere(context: CommandContext, to: StreamId, most: number): number {
   const { keyspace, reply } = context;
   const { streams } = keyspace;

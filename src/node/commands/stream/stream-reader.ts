@@ -1,6 +1,7 @@
 /**
- * What XREAD and XREADGROUP do, now or when they are woken: all keys, groups and ids are checked, then each stream
- * that has entries is given. `$` means the last id of the moment at which the command came.
+ * Shared implementation of XREAD and XREADGROUP, used for both the first attempt and retries after blocking. It
+ * validates all keys, groups and IDs, and then returns the entries of each stream that has any. `$` means the stream's
+ * last ID when the command arrived.
  */
 import { mayGrow, mayHoldKeys, replyIsLost, roomToGrow } from '#node/commands/memory-limits.ts';
 import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
@@ -14,7 +15,7 @@ import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
 
 const DOLLAR = 0x24;
 const GREATER = 0x3e;
-/** More ids than so many are not kept for the next command. */
+/** An ID array longer than this is not kept for the next command. */
 const KEPT_IDS = 16;
 /** Memory of an entry in the pending lists of its group and its consumer. */
 const PENDING_ENTRY_BYTES = 96;
@@ -22,10 +23,10 @@ const PENDING_ENTRY_BYTES = 96;
 const from = new StreamId();
 const pendingId = new StreamId();
 
-/** The one for the next command: it is used again unless that one blocks. */
+/** The reader for the next command. It is reused until a command blocks and keeps it. */
 let spare: StreamReader | undefined;
 
-/** XREAD or, `forGroup`, XREADGROUP. */
+/** Runs XREAD, or XREADGROUP if `forGroup` is true. */
 export function readStreams(context: CommandContext, forGroup: boolean): void {
   const reader = spare ?? new StreamReader();
   spare = reader;
@@ -44,12 +45,12 @@ export function readStreams(context: CommandContext, forGroup: boolean): void {
 
 export class StreamReader implements BlockedCommand {
   readonly options = new ReadOptions();
-  /** After which id each stream is read. */
+  /** For each stream, the ID after which to read. */
   #after: StreamId[] = [];
-  /** What `$` stands for is known. */
+  /** True once `$` has been resolved to an ID. */
   #begun = false;
 
-  /** The options are those of another command. */
+  /** Resets the reader after the options of a new command are parsed. */
   begin(): void {
     this.#begun = false;
     const { streamCount } = this.options;
@@ -81,10 +82,7 @@ export class StreamReader implements BlockedCommand {
     reply.nullArray();
   }
 
-  /**
-   * Reads the id for stream `i`, whose key and group must be right; false, with the error written, when something is
-   * not.
-   */
+  /** Checks the key and group of stream `i` and parses its ID. Writes an error and returns false if any is invalid. */
   #check(context: CommandContext, i: number): boolean {
     const { args, given, keyspace, reply } = context;
     const { groupAt, keysAt, streamCount } = this.options;
@@ -105,12 +103,12 @@ export class StreamReader implements BlockedCommand {
     }
     if (!isCharacter(args, idAt, GREATER)) return readId(context, idAt, after);
     if (groupAt === 0) return refuse(context, ERRORS.newEntriesWithoutGroup);
-    // as in Redis, where the highest id means the same
+    // As in Redis, `>` is equivalent to the highest ID.
     after.setHighest();
     return true;
   }
 
-  /** Writes the entries of stream `i`; false, and nothing, when it has none to give. */
+  /** Writes the entries of stream `i`. Writes nothing and returns false if there are none. */
   #give(context: CommandContext, i: number): boolean {
     const { keyspace } = context;
     const { groupAt, keysAt, most } = this.options;
@@ -144,7 +142,7 @@ export class StreamReader implements BlockedCommand {
     keyspace.streamGroups.deliver(args.bytes, start, end, count, acknowledged, keyspace.nowMs);
   }
 
-  /** Gives the consumer once more what it has pending after `from`. */
+  /** Redelivers the consumer's pending entries after `from`. */
   #givePending(context: CommandContext, i: number): void {
     const { args, keyspace, reply } = context;
     const { groupAt, keysAt } = this.options;
@@ -160,12 +158,12 @@ export class StreamReader implements BlockedCommand {
       from.copyFrom(pendingId);
       if (streams.find(pendingId)) {
         replyEntry(context);
-        // it has got nothing new
+        // Keep the active time, because the consumer received no new entry.
         const { activeAtMs } = groups;
         groups.give(args.bytes, start, end, pendingId, nowMs, groups.deliveryCount + 1);
         groups.servedConsumer(activeAtMs);
       } else {
-        // deleted meanwhile
+        // The entry was deleted after it was delivered.
         reply.array(2);
         replyId(reply, pendingId);
         reply.nullArray();
@@ -175,12 +173,14 @@ export class StreamReader implements BlockedCommand {
   }
 }
 
-/** How many more entries may become pending before the keyspace exceeds its budget. The next read gets the rest. */
+/**
+ * Returns how many more entries may become pending before the keyspace exceeds its budget. The next read gets the rest.
+ */
 function mostDelivered(context: CommandContext): number {
   return Math.max(1, Math.floor(roomToGrow(context) / PENDING_ENTRY_BYTES));
 }
 
-/** The name of the stream of argument `keyAt`, whose entries follow. */
+/** Writes the name of the stream in argument `keyAt`, which its entries follow. */
 function beginStream({ given, reply }: CommandContext, keyAt: number): void {
   if (reply.protocol === 2) reply.array(2);
   reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Engine } from '#node/commands/testing/engine.ts';
 
-/** The lines of a reply that are no headers. */
+/** Returns the lines of a reply, without the RESP headers. */
 function contents(reply: string): string[] {
   return reply.split('\r\n').filter((line) => line !== '' && !/^[$*%]\d+$/.test(line));
 }
@@ -12,7 +12,7 @@ function engineWith(...ids: string[]): Engine {
   return engine;
 }
 
-test("`*` takes the shard's time, and never goes back", () => {
+test('`*` uses the shard time, and IDs never decrease', () => {
   const engine = new Engine();
   engine.keyspace.nowMs = 5000;
   const add = (id: string): string => contents(engine.call('XADD', 's', id, 'f', 'v')).join();
@@ -25,7 +25,7 @@ test("`*` takes the shard's time, and never goes back", () => {
   expect(add('*')).toBe('6001-0');
 });
 
-test('`ms-*` is the next id with these milliseconds, if there is one', () => {
+test('`ms-*` uses the next ID with these milliseconds, if there is one', () => {
   const engine = new Engine();
   const add = (id: string): string => contents(engine.call('XADD', 's', id, 'f', 'v')).join();
   expect([add('0-*'), add('0-*'), add('3-*'), add('3-*')]).toEqual(['0-1', '0-2', '3-0', '3-1']);
@@ -37,7 +37,7 @@ test('`ms-*` is the next id with these milliseconds, if there is one', () => {
   expect(add('*')).toMatch('exhausted');
 });
 
-test('one bad id and nothing is deleted or acknowledged', () => {
+test('XDEL and XACK change nothing if any ID is invalid', () => {
   const engine = engineWith('1-1', '2-1');
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
   engine.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 's', '>');
@@ -47,7 +47,7 @@ test('one bad id and nothing is deleted or acknowledged', () => {
   expect(engine.call('XACK', 's', 'g', '1-1', '1-1', '2-1')).toBe(':2\r\n');
 });
 
-test('a stream whose last entry was deleted stays, and its ids go on', () => {
+test('deleting the last entry keeps the stream and its last ID', () => {
   const engine = engineWith('5-1');
   expect(engine.call('XDEL', 's', '5-1')).toBe(':1\r\n');
   expect(engine.call('EXISTS', 's')).toBe(':1\r\n');
@@ -55,7 +55,7 @@ test('a stream whose last entry was deleted stays, and its ids go on', () => {
   expect(engine.call('XADD', 's', '5-*', 'f', 'v')).toBe('$3\r\n5-2\r\n');
 });
 
-test('an idle poll of a group writes nothing', () => {
+test('polling a group with no new entries logs nothing', () => {
   const engine = engineWith('1-1');
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
   const poll = ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 's', '>'];
@@ -67,7 +67,7 @@ test('an idle poll of a group writes nothing', () => {
   expect(engine.keyspace.effects.length).toBe(0);
 });
 
-test('what was delivered is pending until it is acknowledged, whoever asks', () => {
+test('delivered entries stay pending for their consumer until they are acknowledged', () => {
   const engine = engineWith('1-1', '2-1', '3-1');
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
   const read = (consumer: string, after: string, ...options: string[]): string[] =>
@@ -81,7 +81,7 @@ test('what was delivered is pending until it is acknowledged, whoever asks', () 
   expect(read('b', '3-1')).toEqual(['s']);
 });
 
-test('XAUTOCLAIM takes over what was idle for long enough, says where to go on, and names what was deleted', () => {
+test('XAUTOCLAIM claims idle entries and returns a cursor and the deleted IDs', () => {
   const engine = engineWith('1-1', '2-1', '3-1', '4-1');
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
   engine.call('XREADGROUP', 'GROUP', 'g', 'a', 'STREAMS', 's', '>');
@@ -103,7 +103,7 @@ test('XAUTOCLAIM takes over what was idle for long enough, says where to go on, 
   ]);
 });
 
-test('what XINFO and XREAD give are maps in RESP3', () => {
+test('XINFO and XREAD return maps in RESP3', () => {
   const engine = engineWith('1-1');
   engine.reply.protocol = 3;
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
@@ -116,7 +116,7 @@ test('what XINFO and XREAD give are maps in RESP3', () => {
   expect(engine.call('XREAD', 'STREAMS', 's', '1-1')).toBe('_\r\n');
 });
 
-test('W9: long names do not fill the log: fewer entries are moved at once, and XACK refuses so many', () => {
+test('W9: with a long group name, commands change fewer pending entries per call, and XACK rejects too many IDs', () => {
   const engine = engineWith(...Array.from({ length: 40 }, (_, i) => `${i + 1}-0`));
   const group = 'g'.repeat(12_000_000);
   engine.call('XGROUP', 'CREATE', 's', group, '0');
@@ -130,7 +130,7 @@ test('W9: long names do not fill the log: fewer entries are moved at once, and X
     count(call('XREADGROUP', 'GROUP', group, 'c', 'STREAMS', 's', after));
   expect(read('>')).toBe(40);
   expect([read('0'), read('23-0')]).toEqual([23, 17]);
-  // creating the consumer logs the names once, too
+  // Creating the consumer also logs the names once.
   const claimed = call('XAUTOCLAIM', 's', group, 'd', '0', '0');
   expect([count(claimed), claimed.includes('23-0')]).toEqual([22, true]);
   const ids = Array.from({ length: 40 }, (_, i) => `${i + 1}-0`);
@@ -138,7 +138,7 @@ test('W9: long names do not fill the log: fewer entries are moved at once, and X
   expect(call('XACK', 's', group, ...ids.slice(20))).toBe(':20\r\n');
 });
 
-test('`~` without LIMIT takes a hundred full nodes away at most', () => {
+test('`~` without LIMIT removes at most 100 full nodes', () => {
   const engine = new Engine();
   engine.keyspace.limits.streamNodeMaxEntries = 1;
   for (let i = 1; i <= 102; i++) engine.call('XADD', 's', `${i}`, 'f', 'v');

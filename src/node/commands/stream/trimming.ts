@@ -1,4 +1,7 @@
-/** How much XADD and XTRIM take away from the head of a stream: MAXLEN, MINID, `~` and LIMIT. */
+/**
+ * Parses and applies the trimming options of XADD and XTRIM (MAXLEN, MINID, `~` and LIMIT), which remove the oldest
+ * entries of a stream.
+ */
 import { StreamId } from '#node/data/stream/id.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -6,21 +9,21 @@ import { ERRORS } from '#node/resp/errors.ts';
 import type { EntryId } from './entry-id.ts';
 import { isCharacter, readId } from './id-argument.ts';
 
-/** How much `~` takes away at most, where LIMIT does not say it: so many full nodes, and so many entries. */
+/** Without LIMIT, `~` removes at most this many full nodes and at most `MOST_BY_DEFAULT` entries. */
 const DEFAULT_NODES = 100;
 const MOST_BY_DEFAULT = 1_000_000;
-/** The same where a node may have any number of entries. */
+/** The default limit, in entries, if the number of entries per node is unlimited. */
 const DEFAULT_LIMIT = 10_000;
 
 const TILDE = 0x7e;
 const EQUALS = 0x3d;
 
-/** One is made and used again, so that XADD allocates nothing. */
+/** One instance is reused, so that XADD allocates nothing. */
 export class Trimming {
   by: 'nothing' | 'length' | 'id' = 'nothing';
-  /** Only whole nodes go (`~`). */
+  /** `~`: only whole nodes are removed. */
   approximate = false;
-  /** At most so many entries go; 0 for no limit. */
+  /** The maximum number of entries to remove. 0 means no limit. */
   limit = 0;
   readonly #byLength = { maxLength: 0 };
   readonly #byId = { minId: new StreamId() };
@@ -29,8 +32,8 @@ export class Trimming {
   #limitGiven = false;
 
   /**
-   * Reads the options from argument 2 on, and with `entryId`, for XADD, the id that ends them: its index is returned.
-   * -1 when something is wrong, and the error has been written.
+   * Parses the options starting at argument 2. For XADD, also parses the ID after them into `entryId` and returns its
+   * index. Returns -1 after writing an error.
    */
   read(context: CommandContext, entryId: EntryId | null): number {
     const { args, reply } = context;
@@ -53,7 +56,7 @@ export class Trimming {
     return -1;
   }
 
-  /** Trims the stream of argument 1, which is there; returns how many entries are gone. */
+  /** Trims the existing stream in argument 1 and returns the number of entries removed. */
   run({ args, keyspace }: CommandContext): number {
     if (this.by === 'nothing') return 0;
     const limit = this.by === 'length' ? this.#byLength : this.#byId;
@@ -63,7 +66,10 @@ export class Trimming {
     return keyspace.streams.trim(bytes, args.start(1), args.end(1), limit, !this.approximate, most);
   }
 
-  /** Reads the option at `at`: where the next one is, `at` itself for the id of XADD, or -1. */
+  /**
+   * Parses the option at `at`. Returns the index of the next option, `at` itself if it is the ID of XADD, or -1 after
+   * an error.
+   */
   #readOption(context: CommandContext, at: number, adding: boolean): number {
     const { args, reply } = context;
     const hasMore = at + 1 < args.count;
@@ -109,7 +115,7 @@ export class Trimming {
     return at + 1;
   }
 
-  /** What is wrong with all options together; '' for nothing. */
+  /** Returns the error for an invalid combination of options, or '' if there is none. */
   #complaint(adding: boolean): string {
     if (this.by === 'nothing') {
       if (this.limit > 0) return ERRORS.limitWithoutTrimming;
@@ -119,7 +125,7 @@ export class Trimming {
   }
 }
 
-/** @param nodeEntries most entries of a node, `stream-node-max-entries`; 0 for any number. */
+/** @param nodeEntries `stream-node-max-entries`, where 0 means unlimited. */
 function defaultLimit(nodeEntries: number): number {
   return Math.min(DEFAULT_NODES * nodeEntries || DEFAULT_LIMIT, MOST_BY_DEFAULT);
 }
@@ -128,7 +134,7 @@ function isOperator(args: Arguments, i: number): boolean {
   return isCharacter(args, i, TILDE) || isCharacter(args, i, EQUALS);
 }
 
-/** Argument `i`, from 0 on; -1 when it is none, and the error has been written. */
+/** Parses argument `i` as a non-negative integer. Writes an error and returns -1 if it is invalid. */
 function readCount({ args, reply }: CommandContext, i: number, negative: string): number {
   const count = args.clampedInteger(i);
   if (count !== undefined && count >= 0) return count;
@@ -136,7 +142,7 @@ function readCount({ args, reply }: CommandContext, i: number, negative: string)
   return -1;
 }
 
-/** As COMMAND DOCS describes it. */
+/** The trimming arguments, for COMMAND DOCS. */
 export const TRIM_ARGUMENTS: readonly ArgumentDoc[] = [
   {
     name: 'strategy',

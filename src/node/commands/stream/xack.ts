@@ -1,4 +1,4 @@
-/** XACK: entries that a group has pending were dealt with. */
+/** Implements XACK, which removes processed entries from a consumer group's pending list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { StreamId } from '#node/data/stream/id.ts';
@@ -37,8 +37,8 @@ export const xack: CommandSpec = {
   arity: -4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Takes entries that were dealt with off the list of what a group has pending.',
-  complexity: 'O(log(N)) an id, N = pending entries',
+  summary: "Acknowledges entries, which removes them from a consumer group's pending list.",
+  complexity: 'O(log(N)) per ID, N = pending entries',
   flags: ['write', 'fast'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

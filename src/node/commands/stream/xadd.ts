@@ -1,4 +1,4 @@
-/** XADD: adds an entry, and may trim the stream. */
+/** Implements XADD, which appends an entry to a stream and can trim the stream. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
 import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
@@ -62,9 +62,8 @@ export const xadd: CommandSpec = {
   arity: -5,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Adds an entry at the end of a stream, and may trim it.',
-  complexity:
-    'O(log(N)), N = blocks of the stream; with trimming O(M) more, M = entries taken away',
+  summary: 'Appends an entry to a stream and optionally trims the stream.',
+  complexity: 'O(log(N)), N = blocks of the stream; trimming adds O(M), M = entries removed',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** XAUTOCLAIM: hands a consumer what others of its group have left pending for long. */
+/** Implements XAUTOCLAIM, which scans a consumer group's pending entries and transfers the idle ones to a consumer. */
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -7,13 +7,13 @@ import { mostMoved, useConsumer } from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
-/** How many pending entries are looked at for each that is wanted. */
+/** The maximum number of pending entries scanned per requested entry. */
 const LOOKED_AT_FOR_ONE = 10;
 const DEFAULT_COUNT = 100;
-/** Redis takes no higher count. */
+/** Redis rejects higher counts. */
 const MOST_COUNT = 2 ** 59;
 
-/** The next pending entry to look at is not below this. */
+/** The scan cursor: the lowest pending ID that is still to be checked. */
 const next = new StreamId();
 const id = new StreamId();
 
@@ -48,7 +48,8 @@ function run(context: CommandContext): void {
 }
 
 /**
- * Claims up to `most` entries from `next` on, and writes where to go on, these entries, and the ids of deleted ones.
+ * Claims up to `most` entries starting at `next`. Writes the next cursor, the claimed entries and the IDs of deleted
+ * entries.
  */
 function claim(context: CommandContext, most: number, leastIdleMs: number, onlyIds: boolean): void {
   const { args, keyspace, reply } = context;
@@ -91,8 +92,9 @@ export const xautoclaim: CommandSpec = {
   arity: -6,
   group: 'stream',
   since: '6.2.0',
-  summary: 'Hands a consumer what others of its group have left pending for long, step by step.',
-  complexity: 'O(M*log(N)), M = entries looked at, N = pending entries',
+  summary:
+    "Scans a consumer group's pending entries and transfers those that have been idle long enough to a consumer.",
+  complexity: 'O(M*log(N)), M = entries scanned, N = pending entries',
   flags: ['write', 'fast'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

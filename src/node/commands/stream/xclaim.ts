@@ -1,4 +1,4 @@
-/** XCLAIM: makes pending entries those of another consumer. */
+/** Implements XCLAIM, which transfers pending stream entries to another consumer of the group. */
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -10,17 +10,17 @@ import { findGroupOfKey, replyEntry } from './replies.ts';
 const id = new StreamId();
 const lastId = new StreamId();
 
-/** What may follow the ids. */
+/** The options that follow the IDs. */
 class ClaimOptions {
-  /** An entry that nobody has pending is claimed, too. */
+  /** Also claim entries that are not pending for any consumer. */
   force = false;
   onlyIds = false;
-  /** When the entries count as delivered. */
+  /** The delivery time to record. */
   deliveredAtMs = 0;
-  /** How often they count as delivered; -1: once more than now. */
+  /** The delivery count to record. -1 means increment the current count. */
   deliveryCount = -1;
 
-  /** Reads the options from argument `from` on; false when something is wrong, and the error has been written. */
+  /** Parses the options starting at argument `from`. Writes an error and returns false if they are invalid. */
   read(context: CommandContext, from: number): boolean {
     const { args, keyspace, reply } = context;
     const { nowMs } = keyspace;
@@ -53,7 +53,7 @@ class ClaimOptions {
         else this.deliveredAtMs = option === 'TIME' ? value : nowMs - value;
       }
     }
-    // clients reckon with clocks of their own
+    // Use the current time instead of failing, because the client's clock may differ from the shard's.
     if (this.deliveredAtMs < 0 || this.deliveredAtMs > nowMs) this.deliveredAtMs = nowMs;
     return true;
   }
@@ -92,14 +92,14 @@ function run(context: CommandContext): void {
   reply.endArray(at, claimed);
 }
 
-/** Claims the entry `id` for the consumer gone to, and writes it; false when it does not get it. */
+/** Claims the entry `id` for the current consumer and writes it. Returns false if the entry is not claimed. */
 function claim(context: CommandContext, leastIdleMs: number): boolean {
   const { args, keyspace, reply } = context;
   const { streams, streamGroups: groups, nowMs } = keyspace;
   const { bytes } = args;
   const [start, end] = [args.start(1), args.end(1)];
   if (!streams.find(id)) {
-    // deleted meanwhile: nobody can have it pending
+    // The entry was deleted, so remove it from the pending list.
     groups.acknowledge(bytes, start, end, id);
     return false;
   }
@@ -121,8 +121,8 @@ export const xclaim: CommandSpec = {
   arity: -6,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Makes pending entries those of another consumer of the group.',
-  complexity: 'O(log(N)) an id, N = pending entries',
+  summary: 'Transfers the given pending entries to another consumer of the group.',
+  complexity: 'O(log(N)) per ID, N = pending entries',
   flags: ['write', 'fast'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** XDEL: takes single entries out of a stream. */
+/** Implements XDEL, which deletes stream entries by ID. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
 import { StreamId } from '#node/data/stream/id.ts';
@@ -31,8 +31,8 @@ export const xdel: CommandSpec = {
   arity: -3,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Takes single entries out of a stream.',
-  complexity: 'O(log(N)) an id, N = blocks of the stream',
+  summary: 'Deletes the stream entries with the given IDs.',
+  complexity: 'O(log(N)) per ID, N = blocks of the stream',
   flags: ['write', 'fast'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

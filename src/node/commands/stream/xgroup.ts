@@ -1,4 +1,4 @@
-/** XGROUP: the groups that read a stream together, and their consumers. */
+/** Implements XGROUP, which manages the consumer groups of a stream and their consumers. */
 import { helpOf } from '#node/commands/help.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -9,13 +9,13 @@ import { findGroup, findStream } from './replies.ts';
 
 const DOLLAR = 0x24;
 
-/** After which id a group reads, and how many entries that are; -1 if that is not known. */
+/** The ID after which the group reads, and the number of entries up to that ID (-1 if unknown). */
 const from = new StreamId();
 let entriesRead = -1;
 /** MKSTREAM */
 let makesStream = false;
 
-/** Reads the options from argument 5 on; false when something is wrong, and the error has been written. */
+/** Parses the options starting at argument 5. Writes an error and returns false if they are invalid. */
 function readOptions(context: CommandContext, creating: boolean): boolean {
   const { args, reply } = context;
   entriesRead = -1;
@@ -42,14 +42,14 @@ function refuseSyntax({ args, reply }: CommandContext): false {
   return false;
 }
 
-/** Goes to the stream of argument 2, which must be there; else false, with the error written. */
+/** Looks up the stream in argument 2. Writes an error and returns false if it does not exist. */
 function findExistingStream(context: CommandContext): boolean {
   const found = findStream(context, 2);
   if (found === 'none') context.reply.error(ERRORS.groupNeedsKey);
   return found === 'found';
 }
 
-/** The same for the group of argument 3 in it. */
+/** Like {@link findExistingStream}, but also requires the group in argument 3. */
 function findExistingGroup(context: CommandContext): boolean {
   if (!findExistingStream(context)) return false;
   if (findGroup(context, 3)) return true;
@@ -139,7 +139,7 @@ const create: CommandSpec = {
   arity: -5,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Makes a group that reads a stream from an id on.',
+  summary: 'Creates a consumer group that reads a stream after a given ID.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['stream', 'write'],
@@ -174,7 +174,7 @@ const createConsumer: CommandSpec = {
   arity: 5,
   group: 'stream',
   since: '6.2.0',
-  summary: 'Makes a consumer in a group.',
+  summary: 'Adds a consumer to a consumer group.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['stream', 'write'],
@@ -193,8 +193,8 @@ const deleteConsumer: CommandSpec = {
   arity: 5,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Takes a consumer out of a group, with all that it has pending.',
-  complexity: 'O(N*log(M)), N = what it has pending, M = what the group has',
+  summary: 'Removes a consumer from a group and discards its pending list.',
+  complexity: 'O(N*log(M)), N = pending entries of the consumer, M = pending entries of the group',
   flags: ['write'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
@@ -212,7 +212,7 @@ const destroy: CommandSpec = {
   arity: 4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Removes a group with all that it has pending.',
+  summary: 'Deletes a consumer group and its pending list.',
   complexity: 'O(N), N = pending entries',
   flags: ['write'],
   categories: ['stream', 'write'],
@@ -230,7 +230,7 @@ const setId: CommandSpec = {
   arity: -5,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Sets after which id a group reads on.',
+  summary: 'Sets the ID after which a consumer group continues reading.',
   complexity: 'O(1)',
   flags: ['write'],
   categories: ['stream', 'write'],
@@ -265,19 +265,19 @@ const help = helpOf({
   categories: ['stream'],
   lines: [
     'CREATE <key> <groupname> <id|$> [option]',
-    '    Makes a group that reads the entries after this id; $ is the last one. Options:',
+    '    Create a group that reads the entries after this ID ($ is the last ID). Options:',
     '    * MKSTREAM',
-    '      Makes an empty stream when the key is not there.',
+    '      Create an empty stream if the key does not exist.',
     '    * ENTRIESREAD entries_read',
-    '      How many entries there were up to the id.',
+    '      Set the number of entries up to the ID.',
     'CREATECONSUMER <key> <groupname> <consumer>',
-    '    Makes a consumer in the group.',
+    '    Add a consumer to the group.',
     'DELCONSUMER <key> <groupname> <consumer>',
-    '    Takes the consumer out of the group, with all that it has pending.',
+    '    Remove the consumer from the group and discard its pending list.',
     'DESTROY <key> <groupname>',
-    '    Removes the group with all that it has pending.',
+    '    Delete the group and its pending list.',
     'SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]',
-    '    Sets after which id the group reads on.',
+    '    Set the ID after which the group continues reading.',
   ],
 });
 
@@ -286,8 +286,8 @@ export const xgroup: CommandSpec = {
   arity: -2,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Groups that read a stream together.',
-  complexity: 'each subcommand has its own',
+  summary: "Groups the subcommands that manage a stream's consumer groups.",
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

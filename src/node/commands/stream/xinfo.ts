@@ -1,4 +1,4 @@
-/** XINFO: what a stream, its groups and their consumers know of themselves. */
+/** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -6,10 +6,10 @@ import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
 
-/** Entries, and pending ones of each group and consumer, that FULL shows. */
+/** The default number of entries that FULL shows for the stream and for each pending list. */
 const DEFAULT_COUNT = 10;
 
-/** Goes to the stream of argument 2; false, with the error written, when it is not there. */
+/** Looks up the stream in argument 2. Writes an error and returns false if it does not exist. */
 function findShown(context: CommandContext): boolean {
   const found = findStream(context, 2);
   if (found === 'none') context.reply.error(ERRORS.noSuchKey);
@@ -40,7 +40,7 @@ function runStream(context: CommandContext): void {
   replyAll(context, count < 0 ? DEFAULT_COUNT : count || Number.MAX_SAFE_INTEGER);
 }
 
-/** The first seven fields, of the stream found. */
+/** Writes the first seven fields of the current stream. */
 function replyCounters({ keyspace, reply }: CommandContext): void {
   const { streams } = keyspace;
   reply.bulkLatin1('length');
@@ -72,7 +72,7 @@ function replyEdges(context: CommandContext): void {
   else reply.null();
 }
 
-/** FULL, with up to `most` entries, and pending ones of each group and consumer. */
+/** Writes the FULL reply, with up to `most` entries for the stream and for each pending list. */
 function replyAll(context: CommandContext, most: number): void {
   const { keyspace, reply } = context;
   const { streamGroups: groups } = keyspace;
@@ -109,7 +109,7 @@ function replyAll(context: CommandContext, most: number): void {
   }
 }
 
-/** Up to which entry the group gone to has read. */
+/** Writes how far the current group has read. */
 function replyProgress({ keyspace, reply }: CommandContext): void {
   const groups = keyspace.streamGroups;
   reply.bulkLatin1('last-delivered-id');
@@ -122,7 +122,7 @@ function replyProgress({ keyspace, reply }: CommandContext): void {
   else reply.integer(groups.lag);
 }
 
-/** The first `count` pending entries of the group, or the consumer, gone to. */
+/** Writes the first `count` pending entries of the current group or consumer. */
 function replyPending(
   { keyspace, reply }: CommandContext,
   count: number,
@@ -185,7 +185,7 @@ const consumers: CommandSpec = {
   arity: 4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The consumers of a group.',
+  summary: 'Lists the consumers of a group with their pending counts and idle times.',
   complexity: 'O(N), N = consumers',
   flags: ['readonly'],
   categories: ['read', 'stream'],
@@ -204,7 +204,7 @@ const groups: CommandSpec = {
   arity: 3,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The groups of a stream.',
+  summary: 'Lists the consumer groups of a stream with their progress.',
   complexity: 'O(N), N = groups',
   flags: ['readonly'],
   categories: ['read', 'stream'],
@@ -219,8 +219,9 @@ const stream: CommandSpec = {
   arity: -3,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The counters of a stream; with FULL its entries, groups and what they have pending.',
-  complexity: 'O(1); with FULL O(N), N = what is shown',
+  summary:
+    'Returns the counters of a stream, and with FULL also its entries, groups and pending entries.',
+  complexity: 'O(1); with FULL O(N), N = items returned',
   flags: ['readonly'],
   categories: ['read', 'stream'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
@@ -247,11 +248,11 @@ const help = helpOf({
   categories: ['stream'],
   lines: [
     'CONSUMERS <key> <groupname>',
-    '    The consumers of the group.',
+    '    List the consumers of the group.',
     'GROUPS <key>',
-    '    The groups of the stream.',
+    '    List the consumer groups of the stream.',
     'STREAM <key> [FULL [COUNT <count>]',
-    '    The counters of the stream; with FULL its entries and groups, too.',
+    '    Return the counters of the stream, and with FULL also its entries and groups.',
   ],
 });
 
@@ -260,8 +261,8 @@ export const xinfo: CommandSpec = {
   arity: -2,
   group: 'stream',
   since: '5.0.0',
-  summary: 'What is known of a stream and its groups.',
-  complexity: 'each subcommand has its own',
+  summary: 'Groups the subcommands that inspect a stream and its consumer groups.',
+  complexity: 'varies by subcommand',
   flags: [],
   categories: [],
   keys: [],

@@ -1,4 +1,4 @@
-/** XLEN: how many entries a stream has. */
+/** Implements XLEN, which counts the entries of a stream. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findStream } from './replies.ts';
 
@@ -13,7 +13,7 @@ export const xlen: CommandSpec = {
   arity: 2,
   group: 'stream',
   since: '5.0.0',
-  summary: 'How many entries a stream has.',
+  summary: 'Counts the entries of a stream.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'stream'],

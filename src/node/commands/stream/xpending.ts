@@ -1,4 +1,4 @@
-/** XPENDING: what was delivered to a group and not acknowledged. */
+/** Implements XPENDING, which reports the entries that were delivered to a consumer group but not acknowledged. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { LOWEST, StreamId } from '#node/data/stream/id.ts';
@@ -29,7 +29,8 @@ function run(context: CommandContext): void {
 }
 
 /**
- * Reads start, end and count from argument `at` on; undefined when something is wrong, and the error has been written.
+ * Parses start, end and count beginning at argument `at`, and returns the count. Writes an error and returns undefined
+ * if they are invalid.
  */
 function readRange(context: CommandContext, at: number): number | undefined {
   const { args, reply } = context;
@@ -46,7 +47,7 @@ function readRange(context: CommandContext, at: number): number | undefined {
   return count;
 }
 
-/** How many there are, the lowest and highest of their ids, and who has how many. */
+/** Writes the summary: the number of pending entries, their lowest and highest ID, and the count for each consumer. */
 function replyOverview({ keyspace, reply }: CommandContext): void {
   const groups = keyspace.streamGroups;
   reply.array(4);
@@ -74,8 +75,8 @@ function replyOverview({ keyspace, reply }: CommandContext): void {
 }
 
 /**
- * Up to `most` pending entries of the range: of the consumer that argument `consumerAt` names, if there is that
- * argument.
+ * Writes up to `most` pending entries in the range. If argument `consumerAt` is present, includes only that consumer's
+ * entries.
  */
 function replyPending(
   { args, keyspace, reply }: CommandContext,
@@ -112,8 +113,9 @@ export const xpending: CommandSpec = {
   arity: -3,
   group: 'stream',
   since: '5.0.0',
-  summary: 'What was delivered to the consumers of a group and not acknowledged.',
-  complexity: 'O(log(N) + M), N = pending entries, M = those looked at; the overview O(consumers)',
+  summary: 'Reports the entries that were delivered to a consumer group but not acknowledged.',
+  complexity:
+    'O(log(N) + M), N = pending entries, M = entries scanned; the summary form is O(consumers)',
   flags: ['readonly'],
   categories: ['read', 'stream'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** XRANGE: entries between two ids, the oldest first. */
+/** Implements XRANGE, which returns the stream entries between two IDs, oldest first. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range.ts';
 
@@ -11,8 +11,8 @@ export const xrange: CommandSpec = {
   arity: -4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The entries between two ids, the oldest first.',
-  complexity: 'O(log(N) + M), N = blocks of the stream, M = entries given',
+  summary: 'Returns the stream entries between two IDs, oldest first.',
+  complexity: 'O(log(N) + M), N = blocks of the stream, M = entries returned',
   flags: ['readonly'],
   categories: ['read', 'stream'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

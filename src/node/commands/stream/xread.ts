@@ -1,4 +1,4 @@
-/** XREAD: entries of streams after given ids; may wait for the next. */
+/** Implements XREAD, which returns the entries of streams after given IDs and can block until one arrives. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
@@ -12,8 +12,9 @@ export const xread: CommandSpec = {
   arity: -4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The entries of streams after given ids; may wait for the next.',
-  complexity: 'O(log(N) + M) a stream, N = its blocks, M = entries given',
+  summary:
+    'Returns the entries of streams after the given IDs, optionally blocking until one arrives.',
+  complexity: 'O(log(N) + M) per stream, N = blocks of the stream, M = entries returned',
   flags: ['readonly', 'blocking'],
   categories: ['read', 'stream'],
   keys: [

@@ -1,4 +1,4 @@
-/** XREADGROUP: delivers entries to a consumer of a group; may wait for the next. */
+/** Implements XREADGROUP, which delivers stream entries to a consumer of a group and can block until one arrives. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
@@ -13,9 +13,9 @@ export const xreadgroup: CommandSpec = {
   group: 'stream',
   since: '5.0.0',
   summary:
-    'Delivers entries to a consumer of a group that no other got, or those that it has pending; may wait for the next.',
+    "Delivers new entries, or the consumer's pending entries, to a consumer of a group, optionally blocking until one arrives.",
   complexity:
-    'O(log(N) + M*log(P)) a stream, N = its blocks, M = entries given, P = pending entries',
+    'O(log(N) + M*log(P)) per stream, N = blocks of the stream, M = entries returned, P = pending entries',
   flags: ['write', 'blocking'],
   categories: ['stream', 'write'],
   keys: [

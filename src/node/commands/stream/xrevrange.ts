@@ -1,4 +1,4 @@
-/** XREVRANGE: entries between two ids, the newest first. */
+/** Implements XREVRANGE, which returns the stream entries between two IDs, newest first. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range.ts';
 
@@ -11,8 +11,8 @@ export const xrevrange: CommandSpec = {
   arity: -4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'The entries between two ids, the newest first.',
-  complexity: 'O(log(N) + M), N = blocks of the stream, M = entries given',
+  summary: 'Returns the stream entries between two IDs, newest first.',
+  complexity: 'O(log(N) + M), N = blocks of the stream, M = entries returned',
   flags: ['readonly'],
   categories: ['read', 'stream'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** XSETID: sets what a stream knows of the entries that it had. */
+/** Implements XSETID, which sets a stream's last ID, its count of added entries and its highest deleted ID. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -29,7 +29,7 @@ function run(context: CommandContext): void {
   raise(context, 'xsetid');
 }
 
-/** Reads the ids; returns how many entries were added, -1 if that was not given, undefined after an error. */
+/** Parses the IDs and options. Returns ENTRIESADDED, -1 if it is absent, or undefined after writing an error. */
 function readOptions(context: CommandContext): number | undefined {
   const { args, reply } = context;
   maxDeletedId.setLowest();
@@ -58,7 +58,7 @@ function readOptions(context: CommandContext): number | undefined {
   return entriesAdded;
 }
 
-/** What speaks against that of the stream found; '' for nothing. */
+/** Returns the error if the new values contradict the current stream, or '' if they do not. */
 function complaint({ keyspace }: CommandContext, entriesAdded: number): string {
   const { streams } = keyspace;
   if (lastId.compare(streams.maxDeletedId) < 0) return ERRORS.lastIdBelowDeleted;
@@ -72,7 +72,7 @@ export const xsetid: CommandSpec = {
   arity: -3,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Sets the counters of a stream: for programs that copy it.',
+  summary: 'Sets the last ID and counters of a stream, for tools that copy streams.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['stream', 'write'],

@@ -1,4 +1,4 @@
-/** XTRIM: takes the oldest entries away. */
+/** Implements XTRIM, which removes the oldest entries of a stream. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { raise } from '#node/commands/notify.ts';
 import { findStream } from './replies.ts';
@@ -20,8 +20,8 @@ export const xtrim: CommandSpec = {
   arity: -4,
   group: 'stream',
   since: '5.0.0',
-  summary: 'Takes the oldest entries of a stream away.',
-  complexity: 'O(N), N = entries taken away',
+  summary: 'Removes the oldest entries of a stream, down to a maximum length or a minimum ID.',
+  complexity: 'O(N), N = entries removed',
   flags: ['write'],
   categories: ['stream', 'write'],
   keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

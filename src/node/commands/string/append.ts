@@ -1,4 +1,4 @@
-/** APPEND: adds to the end of a string. */
+/** Implements APPEND, which adds bytes to the end of a string. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, setToArgument } from './find-string.ts';
@@ -30,7 +30,7 @@ export const append: CommandSpec = {
   arity: 3,
   group: 'string',
   since: '2.0.0',
-  summary: 'Adds to the end of a string.',
+  summary: 'Adds bytes to the end of a string and returns the new length.',
   complexity: 'O(N), N = bytes added',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

@@ -1,4 +1,4 @@
-/** DECR: subtracts one. */
+/** Implements DECR, which subtracts 1 from the integer stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { increment } from './increment.ts';
 
@@ -11,7 +11,7 @@ export const decr: CommandSpec = {
   arity: 2,
   group: 'string',
   since: '1.0.0',
-  summary: 'Takes 1 from an integer; none counts as 0.',
+  summary: 'Subtracts 1 from the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

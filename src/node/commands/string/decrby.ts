@@ -1,4 +1,4 @@
-/** DECRBY: subtracts an integer. */
+/** Implements DECRBY, which subtracts an amount from the integer stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { INT64_MIN } from '#node/resp/number.ts';
@@ -6,7 +6,7 @@ import { increment } from './increment.ts';
 
 function run(context: CommandContext): void {
   const by = context.args.integer(2);
-  // the negative of the least integer does not fit
+  // The minimum 64-bit integer cannot be negated.
   if (by === undefined) context.reply.error(ERRORS.notInteger);
   else if (by === INT64_MIN) context.reply.error(ERRORS.decrementOverflow);
   else increment(context, -by);
@@ -17,7 +17,7 @@ export const decrby: CommandSpec = {
   arity: 3,
   group: 'string',
   since: '1.0.0',
-  summary: 'Takes from an integer; none counts as 0.',
+  summary: 'Subtracts an amount from the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

@@ -1,4 +1,4 @@
-/** DELIFEQ: deletes a string if it equals another. */
+/** Implements DELIFEQ, which deletes a key if its string equals a given value. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { equalsValue, findString } from './find-string.ts';
@@ -21,7 +21,7 @@ export const delifeq: CommandSpec = {
   arity: 3,
   group: 'string',
   since: '9.0.0',
-  summary: 'Removes a string if it equals the one given, as a lock that is still held.',
+  summary: 'Deletes a key if its string equals a given value, for example to release a lock.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['string', 'write'],

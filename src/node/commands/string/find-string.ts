@@ -1,12 +1,9 @@
-/** Going to a key that must hold a string. */
+/** Helpers for string commands that look up, compare, return and set a string value. */
 import { equalBytes } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
-/**
- * Goes to the string that argument `i` names. 'refused': the key holds another type, and the error has been
- * written.
- */
+/** Looks up the string named by argument `i`. Writes an error and returns 'refused' if the key has another type. */
 export function findString(context: CommandContext, i: number): 'found' | 'none' | 'refused' {
   const { args, keyspace } = context;
   const type = keyspace.find(args.bytes, args.start(i), args.end(i));
@@ -16,18 +13,18 @@ export function findString(context: CommandContext, i: number): 'found' | 'none'
   return 'refused';
 }
 
-/** Is the string that the last look-up found equal to argument `i`? */
+/** Returns true if the most recently found string equals argument `i`. */
 export function equalsValue({ args, keyspace }: CommandContext, i: number): boolean {
   const { bytes, start, end } = keyspace.value;
   return equalBytes(bytes, start, end, args.bytes, args.start(i), args.end(i));
 }
 
-/** Writes the value that the last look-up found as a bulk string. */
+/** Writes the most recently found value as a bulk string. */
 export function replyValue({ keyspace, reply }: CommandContext): void {
   reply.bulkRange(keyspace.value);
 }
 
-/** Sets the key of argument `keyAt` to argument `valueAt`; see {@link Keyspace.setString} for the expiry. */
+/** Sets the key in argument `keyAt` to argument `valueAt`. See {@link Keyspace.setString} for the expiry. */
 export function setToArgument(
   { args, keyspace }: CommandContext,
   keyAt: number,

@@ -1,4 +1,4 @@
-/** GET: the value of a string. */
+/** Implements GET, which returns the string stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
 
@@ -13,7 +13,7 @@ export const get: CommandSpec = {
   arity: 2,
   group: 'string',
   since: '1.0.0',
-  summary: 'The string at a key.',
+  summary: 'Returns the string stored at a key, or null if the key does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'string'],

@@ -1,4 +1,4 @@
-/** GETDEL: replies with a string and deletes it. */
+/** Implements GETDEL, which returns the string stored at a key and deletes the key. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
@@ -22,7 +22,7 @@ export const getdel: CommandSpec = {
   arity: 2,
   group: 'string',
   since: '6.2.0',
-  summary: 'Answers with the string at a key, and removes it.',
+  summary: 'Returns the string stored at a key and deletes the key.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['string', 'write'],

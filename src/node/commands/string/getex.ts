@@ -1,4 +1,4 @@
-/** GETEX: replies with a string and changes its expiry. */
+/** Implements GETEX, which returns the string stored at a key and can change its expiry. */
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { expireAt } from '#node/commands/generic/change-expiry.ts';
 import { raise } from '#node/commands/notify.ts';
@@ -40,7 +40,7 @@ export const getex: CommandSpec = {
   arity: -2,
   group: 'string',
   since: '6.2.0',
-  summary: 'Answers with the string at a key, and sets or lifts its expiry.',
+  summary: 'Returns the string stored at a key and optionally sets or removes its expiry.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
   categories: ['string', 'write'],
@@ -49,7 +49,7 @@ export const getex: CommandSpec = {
       flags: ['RW', 'access', 'update'],
       begin: { index: 1 },
       find: { last: 0, step: 1, limit: 0 },
-      notes: 'written as to its expiry alone',
+      notes: 'only the expiry is written',
     },
   ],
   scope: 'keys',

@@ -1,4 +1,4 @@
-/** GETRANGE: a part of a string. */
+/** Implements GETRANGE, which returns a byte range of a string. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range.ts';
 
@@ -9,7 +9,7 @@ export const getrange: CommandSpec = {
   arity: 4,
   group: 'string',
   since: '2.4.0',
-  summary: 'The bytes of a string from one position to another.',
+  summary: 'Returns the bytes of a string between two offsets.',
   complexity: 'O(N), N = bytes returned',
   flags: ['readonly'],
   categories: ['read', 'string'],

@@ -1,4 +1,4 @@
-/** GETSET: sets a string and replies with the old one. */
+/** Implements GETSET, which stores a string and returns the previous value. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
@@ -19,7 +19,7 @@ export const getset: CommandSpec = {
   group: 'string',
   since: '1.0.0',
   deprecated: { since: '6.2.0', replacedBy: '`SET` with the `!GET` argument' },
-  summary: 'Puts a string at a key and answers with the one before.',
+  summary: 'Stores a string at a key and returns the previous value.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

@@ -1,4 +1,4 @@
-/** INCRBY: adds an integer. */
+/** Implements INCRBY, which adds an amount to the integer stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { increment } from './increment.ts';
@@ -14,7 +14,7 @@ export const incrby: CommandSpec = {
   arity: 3,
   group: 'string',
   since: '1.0.0',
-  summary: 'Adds to an integer; none counts as 0.',
+  summary: 'Adds an amount to the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],
