@@ -23,7 +23,7 @@ export const geohash: CommandSpec = {
   group: 'geo',
   since: '3.2.0',
   summary: 'Returns the positions of members as geohash strings.',
-  complexity: 'O(1) a member',
+  complexity: 'O(1) per member',
   flags: ['readonly'],
   categories: ['geo', 'read'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -12,7 +12,7 @@ export const spublish: CommandSpec = {
   since: '7.0.0',
   summary:
     'Sends a message to the subscribers of a shard channel and returns the number of receivers on this member.',
-  complexity: 'O(N), N = listeners',
+  complexity: 'O(N), N = subscribers',
   flags: ['pubsub', 'loading', 'stale', 'fast'],
   categories: ['pubsub'],
   keys: [{ flags: ['not_key'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

@@ -17,7 +17,7 @@ export const zscore: CommandSpec = {
   arity: 3,
   group: 'sorted-set',
   since: '1.2.0',
-  summary: "A member's score.",
+  summary: 'Returns the score of a sorted-set member, or null if it does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'sortedset'],
