@@ -71,7 +71,7 @@ function define(
   if (spec.restoreFrom !== undefined) {
     problem(
       'spec.restoreFrom',
-      'local mode does not support this field; use holdfast local --restore',
+      'local mode does not support this field; use "holdfast restore" instead',
     );
   }
   let clientCertificate: GivenCertificate | null = null;

@@ -23,7 +23,7 @@ test.for([
 ] as const)('%s is applied, while changes that need a restart are not', ([fields, spec]) => {
   expect(liveChange(shop({}), shop({ ...spec, durability: 'async' }))).toEqual({
     definition: shop(spec),
-    lines: [`follows its manifest: ${fields}`, 'needs a new start for: durability'],
+    lines: [`applying changes to: ${fields}`, 'restart required for: durability'],
   });
 });
 
@@ -31,12 +31,14 @@ test('a standalone cluster gets no more shards until it restarts', () => {
   const plain = shop({ clusterMode: false });
   const { definition, lines } = liveChange(plain, shop({ numShards: 2 }));
   expect(definition).toEqual(plain);
-  expect(lines.join()).toMatch(/^needs a new start for: .*numShards/);
+  expect(lines.join()).toMatch(/^restart required for: .*numShards/);
 });
 
 test('a manifest that has lost its aclName is ignored and does not open the cluster', () => {
   const closed = shop({ aclName: 'staff', numShards: 3 });
   const { definition, lines } = liveChange(closed, shop({}));
   expect(definition).toBe(closed);
-  expect(lines.join()).toContain('without the ACL staff, needs a new start');
+  expect(lines.join()).toContain(
+    'removing the ACL staff opens the cluster to all clients and requires a restart',
+  );
 });

@@ -147,7 +147,7 @@ test('adding and removing shards and replicas loses no acknowledged increment', 
   local.save(manifest(3, 0).slice(0, -9));
   await local.says('all goes on as it was');
   local.save(manifest(3, 0));
-  await local.says('shop: follows its manifest: numShards');
+  await local.says('shop: applying changes to: numShards');
   await local.says('have yet to go to other shards');
   await local.kill();
 

@@ -112,7 +112,7 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
     const store = new S3Store(placeAt(server));
     const sizeBytes = 10 * MIB;
     const short = store.create('swept/id/a', sizeBytes, noise(1, 9 * MIB));
-    await expect(short).rejects.toThrow('bytes came');
+    await expect(short).rejects.toThrow('bytes for an object of');
     expect(await uploads()).toEqual([]);
 
     const foreign = ['team/prod/swept/id/video.mp4', 'team/prod/swept/other/b.rdb'];
@@ -169,8 +169,8 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
   test.each([
     ['bucket', { bucket: 'nobodys' }, {}, 'NoPlace', 'there is no bucket nobodys at http://127'],
     ['region', { region: 'eu-west-1' }, {}, 'NoPlace', 'is in region us-east-1, not in eu-west-1'],
-    ['key', {}, { AWS_ACCESS_KEY_ID: 'x' }, 'Denied', 'look at AWS_ACCESS_KEY_ID'],
-    ['secret', {}, { AWS_SECRET_ACCESS_KEY: 'x' }, 'Denied', 'look at AWS_SECRET_ACCESS_KEY'],
+    ['key', {}, { AWS_ACCESS_KEY_ID: 'x' }, 'Denied', 'check AWS_ACCESS_KEY_ID'],
+    ['secret', {}, { AWS_SECRET_ACCESS_KEY: 'x' }, 'Denied', 'check AWS_SECRET_ACCESS_KEY'],
   ])('the error for a wrong %s names the cause', async (_, change, environment, code, text) => {
     setAwsEnvironment({ ...TEST_KEYS, ...environment });
     const store = new S3Store(placeAt(server, change));
@@ -196,11 +196,13 @@ describe.skipIf(VERSITY === undefined)('a bucket (needs versitygw on PATH)', () 
       store.close();
       return error;
     };
-    expect(await tell(secure.endpoint)).toContain('by NODE_EXTRA_CA_CERTS');
-    expect(await tell(server.endpoint.replace('http:', 'https:'))).toContain('http, not https?');
+    expect(await tell(secure.endpoint)).toContain('Set NODE_EXTRA_CA_CERTS');
+    expect(await tell(server.endpoint.replace('http:', 'https:'))).toContain(
+      'try http instead of https',
+    );
     await secure.kill();
-    expect(await tell(secure.endpoint)).toContain(`nothing listens at ${secure.endpoint}`);
-    expect(() => new S3Store(placeAt({ endpoint: 'store:9000' }))).toThrow('has to be a URL');
+    expect(await tell(secure.endpoint)).toContain(`connection refused by ${secure.endpoint}`);
+    expect(() => new S3Store(placeAt({ endpoint: 'store:9000' }))).toThrow('must be a URL');
   });
 });
 
@@ -217,7 +219,7 @@ test('a store that ignores If-None-Match is refused', async () => {
   const server = answerAll(200, asked);
   const store = new S3Store(placeAt(await listen(server)));
   const why = store.create('shop/id/a', 1, pieces('1'));
-  await expect(why).rejects.toThrow('this store replaces objects though it is asked not to');
+  await expect(why).rejects.toThrow('this store ignores If-None-Match and overwrites objects');
   expect(asked).toHaveLength(2);
   expect(asked[0]).toContain('/backups/team/prod/.create-only');
   store.close();

@@ -87,9 +87,9 @@ test('data of a Secret is base64', () => {
 
 /** The same manifest as different shells and editors save it. */
 const SAVED: Readonly<Record<string, Uint8Array>> = {
-  'UTF-8 with a mark': Buffer.from(`\uFEFF${CLUSTER}`),
-  'UTF-16 with a mark, by PowerShell': Buffer.from(`\uFEFF${CLUSTER}`, 'utf16le'),
-  'UTF-16 with a mark, high bytes first': Buffer.from(`\uFEFF${CLUSTER}`, 'utf16le').swap16(),
+  'UTF-8 with a BOM': Buffer.from(`\uFEFF${CLUSTER}`),
+  'UTF-16 with a BOM, by PowerShell': Buffer.from(`\uFEFF${CLUSTER}`, 'utf16le'),
+  'UTF-16 with a BOM, high bytes first': Buffer.from(`\uFEFF${CLUSTER}`, 'utf16le').swap16(),
   'lines that end with CR LF': Buffer.from(CLUSTER.replaceAll('\n', '\r\n')),
   'lines that end with CR': Buffer.from(CLUSTER.replaceAll('\n', '\r')),
   'comments behind ---': Buffer.from(CLUSTER.replaceAll('---', '--- # next')),
@@ -107,7 +107,7 @@ test.each([
     ['shop.yaml:24: not UTF-8: save the file as UTF-8'],
   ],
   [
-    'UTF-16 without its mark',
+    'UTF-16 without a BOM',
     Buffer.from(CLUSTER, 'utf16le'),
     ['shop.yaml:2: a NUL byte: save the file as UTF-8, not as UTF-16 or UTF-32'],
   ],
@@ -178,7 +178,7 @@ test('stringData overrides data, and a trailing newline in a password is reporte
   const text = CLUSTER.replace('stringData: {password: correct-horse-battery}', both);
   const [shop] = defineClusters(parseManifests('x', text));
   expect(shop.oddities).toEqual([
-    'Secret app-user-password, key password: the password ends with a line end, which clients have to send as well',
+    'Secret app-user-password, key password: the password ends with a newline, which clients have to send as well',
   ]);
 });
 
@@ -258,7 +258,7 @@ test("a Snapshot uses its own backup location or its cluster's, with credentials
     'Snapshot/monday: spec.clusterName: there is no MemoryCluster none',
   ]);
   const noPlace = withSnapshot('{clusterName: shop}').replace(/\{backups: .*\}\}/, '{}');
-  expect(problems(noPlace).join()).toMatch(/neither it nor its cluster says/);
+  expect(problems(noPlace).join()).toMatch(/no backup location: set spec\.backups/);
 });
 
 test('an error names file, line, object, field, value and rule', () => {
@@ -287,7 +287,7 @@ test.each([
   ['a missing key', ['key: password', 'key: pw'], /\[SecretKeyMissing\]/],
   ['a short password', ['correct-horse-battery', 'short'], /\[PasswordLength\]/],
   ['a bad access string', ['on ~* +@all', 'on ~* +@nonsense'], /\[AccessStringInvalid\]/],
-  ['an unknown kind', ['kind: Secret', 'kind: ConfigMap'], /local mode does not know ConfigMap/],
+  ['an unknown kind', ['kind: Secret', 'kind: ConfigMap'], /local mode does not support ConfigMap/],
   ['no kind', ['kind: Secret', ''], /it has no kind/],
   ['broken YAML', ['stringData: {', 'stringData: {{'], /shop\.yaml:\d+: not YAML/],
 ])('%s is a clear error', (_case, [from, to], expected) => {

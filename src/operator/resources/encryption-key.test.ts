@@ -12,7 +12,7 @@ test.each([
 });
 
 test.each([
-  ['nothing', '\n', 'it has no line'],
+  ['nothing', '\n', 'it contains no key'],
   ['a key without an id', KEY, 'line 1 is not'],
   ['a short key', `one ${KEY}\ntwo ${KEY.slice(2)}`, 'line 2 is not'],
   ['the same id twice', `one ${KEY}\none ${KEY}`, 'the same key id'],

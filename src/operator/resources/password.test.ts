@@ -13,8 +13,8 @@ test('a password has 16 to 128 bytes', () => {
 });
 
 test.each([
-  ['a line end', bytes('correct-horse\n'), /ends with a line end/],
-  ['a mark', bytes('\uFEFFcorrect-horse'), /begins with a mark/],
+  ['a newline', bytes('correct-horse\n'), /ends with a newline/],
+  ['a byte order mark', bytes('\uFEFFcorrect-horse'), /begins with a UTF-8 byte order mark/],
   ['UTF-16', bytes('\uFEFFcorrect-horse', 'utf16le'), /is UTF-16/],
 ])('%s from the source file is reported', (_what, password, expected) => {
   expect(passwordOddity(password)).toMatch(expected);

@@ -16,7 +16,12 @@ test.each<[string, NodeFacts, Partial<Scheduling>, boolean]>([
   ['a plain node', NODE, {}, true],
   ['a control plane', CONTROL_PLANE, {}, false],
   ['a taint that only advises', tainted('busy', 'PreferNoSchedule'), {}, true],
-  ['a node in trouble', tainted('node.kubernetes.io/not-ready', 'NoExecute'), {}, true],
+  [
+    'a node with a temporary problem',
+    tainted('node.kubernetes.io/not-ready', 'NoExecute'),
+    {},
+    true,
+  ],
   ['a cordoned node', { ...NODE, unschedulable: true }, {}, false],
   ['a node without the label', NODE, { nodeSelector: { disk: 'ssd' } }, false],
   [

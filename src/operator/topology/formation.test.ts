@@ -100,8 +100,8 @@ test('no record is created if a disk ever belonged to a shard, and the message o
     step: 'blocked',
     reason: 'ForeignVolume',
     message:
-      'the volumes of shop-0001-002 hold the data of the cluster c: set storage.adoptClusterId to c to go on with ' +
-      'it, or remove the disks to begin empty',
+      'the volumes of shop-0001-002 hold the data of the cluster c: set storage.adoptClusterId to c to adopt ' +
+      'it, or remove the disks to start empty',
   });
   const disk = { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 1 };
   const setAside = view(members((at) => (at === 1 ? { disk } : {}))).formation;
@@ -141,8 +141,8 @@ test('a formed shard whose disks are all empty is reported as DataLost and is no
     step: 'blocked',
     reason: 'DataLost',
     message:
-      'every member of shard 0001 has an empty disk: what the shard held is lost, unless its volumes can be ' +
-      'brought back. Nothing is formed in its place. To begin it empty, forget the shard',
+      'every member of shard 0001 has an empty disk: its data is lost unless its volumes can be ' +
+      'restored. The shard is not recreated automatically. To start it empty, forget the shard',
   });
   expect(membership).toBeNull();
 });
@@ -191,17 +191,17 @@ test('a shard is formed from a backup when every first voter holds its initial s
     view(seen, { seed: digest }).formation;
   expect(step(all, null)).toMatchObject({
     step: 'wait',
-    why: expect.stringContaining('not there yet'),
+    why: expect.stringContaining('has not been uploaded yet'),
   });
   const mixed = members((at) => seed(at === 2 ? 'old' : 'aa'));
   expect(step(mixed, 'aa')).toMatchObject({
     step: 'wait',
-    why: 'shop-0001-l01 has not got what the shard begins with',
+    why: 'shop-0001-l01 does not have the initial snapshot',
   });
   const ofOthers = members((at) => (at === 2 ? seed('aa', ['id0', 'id1', 'id9']) : seed('aa')));
   expect(step(ofOthers, 'aa')).toMatchObject({
     step: 'wait',
-    why: 'what shop-0001-l01 holds for the shard to begin with is for other members',
+    why: 'the initial snapshot on shop-0001-l01 was created for other members',
   });
   expect(step(all, 'aa')).toMatchObject({ step: 'record', record: { seed: { digest: 'aa' } } });
   expect(view(all).formation).not.toHaveProperty('record.seed');

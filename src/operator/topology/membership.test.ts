@@ -113,7 +113,7 @@ test('a member with an empty disk joins, becomes a learner, is promoted, and the
   const rest = [follows('s-2', 'b2', { learners: ['b2'] }), follows('s-3', 'c1')];
   expect(next(leads({ ...learner, followers }), ...rest)).toEqual({
     step: 'wait',
-    why: 's-2 catches up',
+    why: 's-2 is catching up',
   });
   expect(next(leads(learner), ...rest)).toEqual({
     step: 'change',
@@ -292,7 +292,7 @@ class Model {
     if (step.change === 'add-learner') this.learners = [...this.learners, memberId];
     if (step.change === 'promote') this.voters = [...this.voters, memberId];
     if (step.change === 'remove') {
-      invariant(!this.disks.includes(memberId), 'nobody who is there is removed');
+      invariant(!this.disks.includes(memberId), 'no current member is removed');
       this.voters = this.voters.filter((id) => id !== memberId);
     }
     if (step.change !== 'add-learner') {

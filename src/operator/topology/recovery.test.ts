@@ -64,7 +64,9 @@ test('an invalid recovery request is refused with a reason', () => {
   expect(refused('0001')).toEqual({ refused: '0001 is not SHARD/MEMBER:INDEX' });
   expect(refused('0007/s-1:100')).toEqual({ refused: 'there is no shard 0007' });
   expect(refused('0001/s-8:100')).toEqual({ refused: 'shard 0001 has no member s-8' });
-  expect(refused('0001/s-2:100')).toEqual({ refused: 's-2 is not left of shard 0001' });
+  expect(refused('0001/s-2:100')).toEqual({
+    refused: 's-2 is not a surviving voter of shard 0001',
+  });
   expect(refused('0001/s-1:99')).toEqual({ refused: 'the last entry of s-1 is 100, not 99' });
   const two = shard([member('s-1', { memberId: 'a1' }), member('s-2', { memberId: 'b2' })]);
   const whole = { refused: 'shard 0001 has not lost its majority' };
@@ -75,7 +77,7 @@ test('an invalid recovery request is refused with a reason', () => {
   delete (older as { lastTerm?: number }).lastTerm;
   const old = shard([{ ...member('s-1', null), status: older }]);
   expect(refused('0001/s-1:100', old)).toEqual({
-    refused: 's-1 runs version 0, which cannot go on alone',
+    refused: 's-1 runs version 0, which does not support recovery',
   });
 });
 
@@ -91,10 +93,10 @@ test('the shard continues with the slots that it had and no other shard owns, re
   };
   expect(slotsBeside(other(['0-99', '8000-16383']))).toEqual([[100, 7999]]);
   expect(slotsBeside(other(['0-99'], true))).toEqual({
-    waitsFor: 'shard 0002 to be done with slots that are on their way',
+    waitsFor: 'shard 0002 to finish its slot migration',
   });
   const gone = shard([], { name: '0002' });
-  expect(slotsBeside(gone)).toEqual({ waitsFor: 'word of which slots shard 0002 owns' });
+  expect(slotsBeside(gone)).toEqual({ waitsFor: 'shard 0002 to report its slots' });
   expect(slotsBeside(gone, [{ name: '0002', slots: ['5000-16383'] }])).toEqual([[0, 4999]]);
   const unformed = shard([], { name: '0002', record: undefined });
   expect(slotsBeside(unformed)).toEqual([[0, 16383]]);

@@ -167,19 +167,19 @@ function finish(shard: Shard): void {
 
 test.each<[string, Counts, Counts, readonly string[]]>([
   [
-    'one replica more',
+    'adding a replica replaces the log member',
     shape(1),
     shape(2),
     ['add-learner 003', 'promote 003', 'remove l01', 'l01 is gone'],
   ],
   [
-    'the last replica less: a log member takes its vote',
+    'removing the last replica adds a log member',
     shape(1),
     shape(0),
     ['add-learner l02', 'promote l02', 'remove 002', '002 is gone'],
   ],
   [
-    'two replicas less: never fewer than three votes',
+    'removing two replicas never leaves fewer than three voters',
     shape(2),
     shape(0),
     [
@@ -194,7 +194,7 @@ test.each<[string, Counts, Counts, readonly string[]]>([
     ],
   ],
   [
-    'more log copies',
+    'raising the log copies adds log members',
     shape(1),
     shape(1, 5),
     ['add-learner l02', 'promote l02', 'add-learner l03', 'promote l03'],
@@ -232,7 +232,7 @@ test('no member is removed while the remaining data member cannot serve, and the
   expect(shard.voters).toContain(second);
   expect(nextMembershipStep(shard.record, shard.seats())).toEqual({
     step: 'wait',
-    why: 'shop-0001-002 stays until shop-0001-001 can take its place',
+    why: 'shop-0001-002 stays until shop-0001-001 can replace it',
   });
   if (stays !== undefined) stays.up = true;
   finish(shard);

@@ -72,7 +72,7 @@ test('a leaving shard is empty only if it is not importing slots either', () => 
 test('the reason for a failed migration is reported', () => {
   const failed = shard('1', ['0-16383'], { lastFailure: { reason: 'shard 2 is full', agoMs: 1 } });
   expect(planResharding([failed, shard('2', [])], 1).trouble).toBe(
-    'shard 1 tries again: shard 2 is full',
+    'shard 1 is retrying its slot migration: shard 2 is full',
   );
 });
 

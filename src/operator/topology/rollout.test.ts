@@ -25,10 +25,10 @@ test('log members restart first, then replicas, and the primary last, after a sw
   for (;;) {
     const step = nextRolloutStep(members);
     if (step.step !== 'restart') break;
-    turns.push(`${step.member}${step.handOver ? ' after a hand-over' : ''}`);
+    turns.push(`${step.member}${step.handOver ? ' after a switchover' : ''}`);
     members = set(members, step.member, { current: true });
   }
-  expect(turns).toEqual(['0001-l01', '0001-002', '0001-001 after a hand-over']);
+  expect(turns).toEqual(['0001-l01', '0001-002', '0001-001 after a switchover']);
 });
 
 test('a healthy member waits until all others are healthy, in every shard', () => {

@@ -72,8 +72,8 @@ test('shards are not removed if the data would not fit', () => {
 });
 
 test('a blocker keeps the shard count and is reported', () => {
-  const facts = { ...formed(1), hindrance: 'it is a plain Redis' };
-  expect(decided(2, facts)).toEqual(['0001', 'numShards stays 1: it is a plain Redis']);
+  const facts = { ...formed(1), hindrance: 'it is in standalone mode' };
+  expect(decided(2, facts)).toEqual(['0001', 'numShards stays 1: it is in standalone mode']);
   expect(decided(1, facts)).toEqual(['0001']);
 });
 
