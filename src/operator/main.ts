@@ -146,7 +146,9 @@ function serve(port: number): Server {
     };
     switch (request.url) {
       case '/livez':
-        answer(operator.ready && operator.silentMs > SILENT_MS ? 503 : 200, 'ok\n');
+        if (operator.ready && operator.silentMs > SILENT_MS)
+          answer(503, 'the API server is not responding\n');
+        else answer(200, 'ok\n');
         return;
       case '/readyz':
         answer(

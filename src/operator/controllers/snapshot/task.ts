@@ -73,7 +73,8 @@ export function backupOrder(
   }
   const { clusterId = '', shards = [], effective } = status ?? {};
   const formed = shards.every((shard) => shard.bootstrapped && shard.slots.length > 0);
-  if (clusterId === '' || shards.length === 0 || !formed) return notReady('is not formed yet');
+  if (clusterId === '' || shards.length === 0 || !formed)
+    return notReady('has a shard that is not formed or owns no slots yet');
   const place = { ...cluster.value.metadata, namespace: metadata.namespace ?? '', clusterDomain };
   const task: BackupTask = {
     task: 'backup',
