@@ -5,11 +5,12 @@
  */
 import { ownedBy } from '#kube/apply.ts';
 import { memberServiceHost, memberServiceName } from '#api/names.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import type { ClusterContext } from '#operator/resources/manifest.ts';
 import { memberService } from '#operator/resources/services.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 
 /**
  * How long DNS may return the old address of a recreated pod. The pod is not a switchover target during this time,
@@ -20,17 +21,22 @@ const NAMES_KNOWN_MS = 35_000;
 /** How long the nodes take to route a Service's stable address to a new pod. */
 const ROUTES_KNOWN_MS = 3000;
 
-type Seen = Pick<ClusterView, 'observed' | 'context'>;
+interface Seen {
+  readonly observed: Observed;
+  readonly context: ClusterContext;
+}
 
 /** Applies the members' Services. No other action depends on them, because a quota may forbid them. */
-export function memberServiceActions(view: ClusterView): readonly Action[] {
+export function memberServiceActions(
+  view: Seen & { readonly members: readonly Member[] },
+): readonly Action[] {
   return view.members
     .filter((member) => member.kind === 'data' && (isThere(view, member) || mayHave(view, member)))
     .map((member) => ({ type: 'apply', manifest: memberService(view.context, member) }));
 }
 
 /** Returns the host name to advertise for `member`; undefined means its pod name. */
-export function clientHostOf(view: ClusterView, member: Member): string | undefined {
+export function clientHostOf(view: Seen, member: Member): string | undefined {
   const { shown } = view.observed.certificates;
   const named = !view.context.spec.tlsEnabled || shown?.namesMembers === true;
   return named && isThere(view, member) ? memberServiceHost(view.context, member.name) : undefined;
@@ -69,13 +75,13 @@ export function whyHidden(view: Seen, shards: readonly ShardView[], now: string)
   return '';
 }
 
-function isThere({ observed, context }: ClusterView, member: Member): boolean {
+function isThere({ observed, context }: Seen, member: Member): boolean {
   const live = observed.live.get(`Service/${memberServiceName(member.name)}`);
   return live !== undefined && ownedBy(context.uid)(live);
 }
 
 /** Returns true if the member can advertise its Service and its certificate is valid for the Service name. */
-function mayHave({ observed, context }: ClusterView, member: Member): boolean {
+function mayHave({ observed, context }: Seen, member: Member): boolean {
   const status = observed.members.get(member.name)?.status;
   if (status?.clientHost === undefined) return false;
   if (!context.spec.tlsEnabled) return true;

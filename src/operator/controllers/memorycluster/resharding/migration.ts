@@ -12,7 +12,7 @@ import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { reshardingOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
-import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
+import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
 

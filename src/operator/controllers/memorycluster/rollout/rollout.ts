@@ -21,25 +21,7 @@ import {
   wantedHash,
 } from '#operator/controllers/memorycluster/objects.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
-
-export interface RolloutPlan {
-  readonly actions: readonly Action[];
-  readonly events: readonly EventInput[];
-  /** Members that still have to be restarted, for status. */
-  readonly outdated: readonly string[];
-  /** Members that were restarted and are not healthy yet. */
-  readonly returning: readonly string[];
-  /** True if changes are deferred until the maintenance window. */
-  readonly holdsBack: boolean;
-  /** Members whose new template is deferred. */
-  readonly held: readonly string[];
-  /** The reason why the rollout is waiting; '' if it is not. */
-  readonly waitingFor: string;
-  /** True if restarts are making progress, which pauses slot migration. */
-  readonly holdsSlots: boolean;
-  /** Shards that the rollout does not wait for. */
-  readonly stranded: ReadonlySet<string>;
-}
+import type { RolloutPlan } from './rollout-plan.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 

@@ -15,7 +15,7 @@ import type { Standing } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
-import type { RolloutPlan } from './rollout.ts';
+import type { RolloutPlan } from './rollout-plan.ts';
 
 export interface UpgradePlan {
   /** The image that the members should run from the next reconcile on. */

@@ -32,7 +32,7 @@ import {
 import { foreignClaims, growingClaims } from '#operator/controllers/memorycluster/objects.ts';
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
-import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
+import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import type { Observed, Obstacle } from '#operator/controllers/memorycluster/observed.ts';
 import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import {

@@ -26,7 +26,7 @@ import { LEAST_VOTERS } from '#operator/controllers/memorycluster/membership/mem
 import { volumeSizeOf } from '#operator/controllers/memorycluster/objects.ts';
 import type { Obstacle } from '#operator/controllers/memorycluster/observed.ts';
 import type { OrdersPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
-import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout.ts';
+import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
