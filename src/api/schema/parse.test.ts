@@ -6,7 +6,7 @@ import type { Kind, MemoryCluster } from '#api/kinds.ts';
 import { describeErrors, parseManifest } from './parse.ts';
 import type { FieldError } from './parse.ts';
 import { RULE_SAMPLES } from './rule-samples.ts';
-import type { RuleSample } from './rule-samples.ts';
+import type { RuleSample } from './valid-samples.ts';
 
 function manifest(kind: Kind, spec: unknown, name = 'sample'): object {
   return { apiVersion: API_VERSION, kind, metadata: { name }, spec };
