@@ -23,12 +23,12 @@ test.each([
     memoryCluster('a', { numShards: 400, numReplicasPerShard: 5 }),
     /numShards × \(numReplicasPerShard \+ 1\) must be at most 500/,
   ],
-  ['a name too long', memoryCluster('a'.repeat(41), { numShards: 1 }), /1 to 40 characters/],
+  ['a name too long', memoryCluster('a'.repeat(41), { numShards: 1 }), /1 to 40 lower-case/],
   ['a name with two hyphens', memoryCluster('a--b', { numShards: 1 }), /single hyphens/],
   [
     'users over plain text',
     memoryCluster('a', { tlsEnabled: false, aclName: 'my-acl' }),
-    /without TLS the ACL must be open-access/,
+    /aclName must be open-access if TLS is disabled/,
   ],
   [
     'a reserved port',
@@ -38,7 +38,7 @@ test.each([
   [
     'a password in the access string',
     user('u', 'on >secret ~* +@all', ['s']),
-    /must hold no password/,
+    /must not set passwords/,
   ],
   ['an ACL named open-access', acl('open-access', []), /open-access is built in/],
   [
@@ -49,7 +49,7 @@ test.each([
       metadata: { name: 'u' },
       spec: { accessString: 'on', authenticationMode: { type: 'password' } },
     },
-    /passwords must be given exactly when its type is password/,
+    /passwords is required for type password/,
   ],
 ])('%s is refused by the API server', async (_what, object, message) => {
   await expect(namespace.apply(object)).rejects.toThrow(message);

@@ -71,7 +71,7 @@ test('the first line says what is wrong; what there is to do, and the latest eve
     'shop is not served: no primary serves shard 0001; shop-0001-002: 0/3 nodes are available: 3 Insufficient memory',
   );
   expect(stdout).toContain('Stalled (Unschedulable): shop-0001-002');
-  expect(stdout).toContain('  → Make room, or change what the scheduler names');
+  expect(stdout).toContain('  → Add capacity, or change the resources, taints or selectors');
   expect(stdout).toContain('its pod has no node: Insufficient memory');
   expect(stdout).toContain('3m  Warning  shop  shop-0001-002 has no node');
   expect(stdout).toContain('not shown:\n  memory and lag: ');
