@@ -136,7 +136,7 @@ test('file chunks are transferred unchanged in both directions', async () => {
 test("a rejected chunk request fails with the member's error code", async () => {
   const port = await serve((_request, response) => {
     response.statusCode = 404;
-    response.end(JSON.stringify({ error: 'SnapshotGone', message: 'it was dropped' }));
+    response.end(JSON.stringify({ error: 'SnapshotGone', message: 'it was deleted' }));
   });
   await expect(client(port).snapshotPiece(1, 0, 10)).rejects.toMatchObject({
     code: 'SnapshotGone',

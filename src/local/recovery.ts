@@ -98,7 +98,7 @@ export class Recovery {
       }
     }
     rmSync(files.recovery, { force: true });
-    if (refused !== '') tell(`recovery of ${argument} was refused: ${refused}`);
+    if (refused !== '') tell(`the recovery request ${argument} is refused: ${refused}`);
   }
 
   #watch(shard: ShardView): void {
