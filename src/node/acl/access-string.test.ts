@@ -60,7 +60,7 @@ test.each([
   expect(allowed(accessString)).toEqual(expected);
 });
 
-test('what takes a command away from +@all ends "everything", also if it is given back', () => {
+test('removing a command from +@all makes the selector restricted, even if the command is added back', () => {
   expect(root('~* &* +@all').unrestricted).toBe(true);
   expect(root('~* &* +@all -get').unrestricted).toBe(false);
   expect(root('~* &* +@all -@dangerous').unrestricted).toBe(false);
@@ -102,7 +102,7 @@ test.each([
   expect(rules.message).toContain(reason);
 });
 
-test('a command that Redis has and the server lacks is a command like any other', () => {
+test('rules accept a Redis command that this server does not implement', () => {
   const own = catalogOf(
     [command('get', ['read', 'string', 'fast'])].map((one) => ({ ...one, id: 0 })),
   );
@@ -128,7 +128,7 @@ test('a command that Redis has and the server lacks is a command like any other'
 });
 
 test.each(['+json.get', '-sentinel', '+config|nosuch', '+@nosuch', '+get|a|b'])(
-  'the operator refuses %j as a node does',
+  'the operator rejects %j with the same error as a node',
   (rule) => {
     expect(parseAccessString(rule, REDIS_CATALOG)).toEqual(parseAccessString(rule, catalogOf([])));
     expect(parseAccessString(rule, REDIS_CATALOG)).toMatchObject({ token: rule });
@@ -155,7 +155,7 @@ test.each([
   expect(describeAccess(rules.selectors)).toBe(expected);
 });
 
-test('the normal form of a normal form is itself', () => {
+test('normalizing an access string is idempotent', () => {
   const once =
     '~a %W~b resetchannels &c -@all +@read -get +client|id (~x resetchannels -@all +set)';
   const rules = parseAccessString(once, catalog);
@@ -177,7 +177,7 @@ test('a key pattern gives only the access that it names', () => {
   expect(may('x', KEY_READ)).toBe(false);
 });
 
-test('a channel pattern is matched by channels, and literally by patterns', () => {
+test('a channel pattern matches channels as a glob and PSUBSCRIBE patterns literally', () => {
   const selector = root('&news:*');
   const may = (channel: string, literal: boolean): boolean => {
     const bytes = utf8(channel);
@@ -189,7 +189,7 @@ test('a channel pattern is matched by channels, and literally by patterns', () =
   expect(may('news:1', true)).toBe(false);
 });
 
-test('on and off are reported, the last one counts', () => {
+test('the last of on and off applies', () => {
   const on = (accessString: string): boolean | null => {
     const rules = parseAccessString(accessString, catalog);
     return isAccessError(rules) ? null : rules.on;

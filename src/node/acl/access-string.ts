@@ -1,6 +1,7 @@
 /**
- * Access strings: `on ~app:* &* +@all -@dangerous (%R~public:* +get)`, the rule language of Redis' ACL SETUSER
- * (redis.io/docs/management/security/acl) without everything about passwords, which come from Secrets only.
+ * Parses access strings such as `on ~app:* &* +@all -@dangerous (%R~public:* +get)`. This is the rule language of
+ * Redis' ACL SETUSER (redis.io/docs/management/security/acl) without the password rules, because passwords come only
+ * from Secrets.
  */
 import type { CommandCatalog } from './catalog.ts';
 import { Selector } from './selector.ts';
@@ -9,7 +10,7 @@ import { Selector } from './selector.ts';
 export const ACCESS_STRING_MAX = 4096;
 
 export interface AccessRules {
-  /** What the string says by its last `on` or `off`; null when it says neither. */
+  /** The value of the last `on` or `off`; null if the string has neither. */
   readonly on: boolean | null;
   /** The root selector first. */
   readonly selectors: readonly [Selector, ...Selector[]];
@@ -17,22 +18,22 @@ export interface AccessRules {
 
 export interface AccessError {
   readonly error: 'AccessStringInvalid';
-  /** The rule at fault. */
+  /** The invalid rule. */
   readonly token: string;
-  /** For people; names the token. */
+  /** A message for users that includes the token. */
   readonly message: string;
 }
 
-/** Is this what {@link parseAccessString} or `UserTable.of` gives when a string is wrong? */
+/** Whether a result of {@link parseAccessString} or `UserTable.of` is an error. */
 export function isAccessError(result: object): result is AccessError {
   return 'error' in result;
 }
 
 /**
- * Reads an access string. A user has nothing at first (`-@all`, no keys, no channels); rules apply from left to
- * right.
+ * Parses an access string. A user starts with no permissions (`-@all`, no keys, no channels), and rules apply from left
+ * to right.
  *
- * @param catalog the node's commands and Redis' others, or `REDIS_CATALOG`.
+ * @param catalog the node's commands plus all other Redis commands, or `REDIS_CATALOG`.
  */
 export function parseAccessString(
   accessString: string,
@@ -55,7 +56,7 @@ export function parseAccessString(
     } else if (isAboutPasswords(lower)) {
       return failed(token, 'passwords are not set by an access string');
     } else if (lower === 'sanitize-payload' || lower === 'skip-sanitize-payload') {
-      // payloads of RESTORE are always sanitized
+      // // RESTORE payloads are always sanitized.
       if (lower === 'skip-sanitize-payload') return failed(token, 'payloads are always sanitized');
     } else if (token.startsWith('(')) {
       const close = tokens.findIndex((t, index) => index >= at && t.endsWith(')'));
@@ -80,7 +81,7 @@ export function parseAccessString(
   return { on, selectors: [root, ...more] };
 }
 
-/** The normal form of what {@link parseAccessString} read, as ACL LIST shows it behind on/off. */
+/** Formats parsed selectors in normal form, as ACL LIST shows them after on/off. */
 export function describeAccess(selectors: readonly Selector[]): string {
   return selectors
     .map((selector, index) => (index === 0 ? selector.describe() : `(${selector.describe()})`))

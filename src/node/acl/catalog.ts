@@ -1,6 +1,6 @@
 /**
- * The commands as access rules see them: names, categories and a dense id each. `catalogOf` in `redis-commands.ts`
- * makes one of a node's command table and of what else Redis has.
+ * Indexes commands for ACL rules: each has a name, categories and a dense ID. `catalogOf` in `redis-commands.ts` builds
+ * a catalog from a node's command table plus all other Redis commands.
  */
 import type { AclCategoryName } from './categories.ts';
 
@@ -37,7 +37,7 @@ export class CommandCatalog {
     this.size = size;
   }
 
-  /** By full lower-case name, `client|list` for a subcommand. */
+  /** Looks up a command by its full lower-case name, such as `client|list` for a subcommand. */
   find(name: string): AclCommand | undefined {
     return this.#byName.get(name);
   }

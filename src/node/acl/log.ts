@@ -1,6 +1,9 @@
-/** ACL LOG: the last refusals on this member, newest first, equal ones within a minute counted together. */
+/**
+ * Stores the entries of ACL LOG: this member's most recent denials, newest first. Identical denials within a minute
+ * share one entry.
+ */
 
-/** Equal refusals this close are one entry. */
+/** Identical denials within this interval share one entry. */
 const GROUP_MS = 60_000;
 /** The longest object or user name that is kept, in characters. Both come from clients. */
 const OBJECT_MAX = 256;
@@ -30,7 +33,7 @@ export class AclLog {
   mostEntries = 128;
   #entries: AclLogEntry[] = [];
   #nextId = 0;
-  /** Refusals since the start, for INFO and metrics. */
+  /** Denials since startup, for INFO and metrics. */
   readonly denied: Record<AclDenial, number> = { auth: 0, command: 0, key: 0, channel: 0 };
 
   /** @param nowMs wall clock, milliseconds since the epoch */
@@ -75,7 +78,7 @@ export class AclLog {
   }
 }
 
-/** A slice of a string would keep the whole string in memory. */
+/** Truncates by copying, because a slice would keep the whole original string in memory. */
 function shortCopy(text: string): string {
   return text.length <= OBJECT_MAX ? text : text.slice(0, OBJECT_MAX).split('').join('');
 }

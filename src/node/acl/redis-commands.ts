@@ -1,14 +1,15 @@
 /**
- * All commands of Redis 7.2 as access rules see them, one a line: name, arity, categories, and which arguments must
- * be allowed. An access string may name every one of them, whether or not this server has it (yet): `-eval` must
- * hold from the day on which EVAL exists. Of the commands that are here `commands/table.test.ts` compares the specs.
+ * Lists all Redis 7.2 commands for ACL rules, one per line: name, arity, categories, and the arguments that need
+ * permission. An access string may name any of them, even one that this server does not implement, so that a rule such
+ * as `-eval` applies as soon as the command is added. `commands/table.test.ts` compares the implemented commands with
+ * this table.
  *
- *     r:1  w:1  rw:1  -:1     argument 1 is a key that is read, written, both; of which only the existence shows
- *     r:1..-1  w:1..-1/2      keys from argument 1 to the last, every second one (`..+1`: and the next)
- *     r:2#                    keys after their number, which is argument 2
- *     w:STORE@6               the key after the word STORE, which stands at 6 or later
- *     r:STREAMS@1..-1%2       the first half of what follows STREAMS
- *     &:1  &:1..-1  &*:1..-1  channels; patterns of channels
+ *     r:1  w:1  rw:1  -:1     argument 1 is a key that is read, written, both, or only tested for existence
+ *     r:1..-1  w:1..-1/2      keys from argument 1 to the last; every second one (`..+1`: and the next)
+ *     r:2#                    argument 2 is the key count, and the keys follow it
+ *     w:STORE@6               the key after the keyword STORE, which is at position 6 or later
+ *     r:STREAMS@1..-1%2       the first half of the arguments after STREAMS
+ *     &:1  &:1..-1  &*:1..-1  channels; channel patterns
  */
 import { type AclCommand, CommandCatalog } from './catalog.ts';
 import type { AclCategoryName } from './categories.ts';
@@ -16,11 +17,11 @@ import type { AclCategoryName } from './categories.ts';
 export interface RedisCommand {
   /** Lower case: `get`, `client|list`. */
   readonly name: string;
-  /** Of a subcommand its command's name. */
+  /** For a subcommand, the name of its parent command. */
   readonly container: string | null;
   readonly arity: number;
   readonly categories: readonly AclCategoryName[];
-  /** Keys and channels, as above. */
+  /** Key and channel positions, in the notation of the file header. */
   readonly places: readonly string[];
 }
 
@@ -409,7 +410,7 @@ export const REDIS_COMMANDS: readonly RedisCommand[] = TABLE.trim()
     };
   });
 
-/** The catalog of a server that has `commands`: these, and after them what else Redis has. */
+/** Builds a catalog of `commands` followed by all other Redis commands. */
 export function catalogOf(commands: readonly AclCommand[]): CommandCatalog {
   const known = new Set(
     commands.flatMap((one) => [one, ...one.subcommands]).map((one) => one.name),
@@ -432,5 +433,5 @@ export function catalogOf(commands: readonly AclCommand[]): CommandCatalog {
   return new CommandCatalog([...completed, ...lackingIn(null)]);
 }
 
-/** What an access string may name: for whoever checks one and has no command table. */
+/** All Redis commands, for callers that validate an access string without a command table. */
 export const REDIS_CATALOG = catalogOf([]);

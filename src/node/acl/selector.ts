@@ -1,16 +1,16 @@
 /**
- * One selector of a user: which commands, keys and channels it allows. A user has a root selector and may
- * have more in parentheses; a command is allowed when any one selector allows all of it.
+ * Implements an ACL selector: a set of allowed commands, keys and channels. A user has a root selector and may have
+ * more in parentheses. A command is allowed if one selector allows the command and all its keys and channels.
  *
- * The verdict is prepared while the rules are read: one bit a command id, so that checking costs an
- * array read. What the rules said is kept as text beside it, as Redis 7.2 does, for ACL LIST and GETUSER.
+ * Parsing computes one flag per command ID, so a check costs one array read. As in Redis 7.2, the rules are also kept
+ * as text for ACL LIST and ACL GETUSER.
  */
 import { latin1, utf8 } from '#base/bytes.ts';
 import { tryGlob } from '#base/glob.ts';
 import type { AclCommand, CommandCatalog } from './catalog.ts';
 import { isCategory } from './categories.ts';
 
-/** What is done with a key; a pattern must allow every part of it. */
+/** Bits for the kinds of key access. One pattern must allow all the bits that a command needs. */
 export const KEY_READ = 1;
 export const KEY_WRITE = 2;
 export const KEY_READ_WRITE = 3;
@@ -21,7 +21,7 @@ interface KeyPattern {
   access: number;
 }
 
-/** What is wrong with a rule, in Redis' words. */
+/** Redis' error messages for invalid rules. */
 export const RULE_ERRORS = {
   syntax: 'Syntax error',
   unknownCommand: 'Unknown command or category name in ACL',
@@ -37,7 +37,7 @@ export const RULE_ERRORS = {
 export type RuleError = (typeof RULE_ERRORS)[keyof typeof RULE_ERRORS];
 
 export class Selector {
-  /** Every command is allowed, also such as come later; one rule that takes some away ends it. */
+  /** Every command is allowed, including future ones. Any rule that removes a command clears this flag. */
   allCommands = false;
   allKeys = false;
   allChannels = false;
@@ -45,7 +45,7 @@ export class Selector {
   readonly #allowed: Uint8Array;
   /** Per command id the allowed first arguments, lower case: `+select|0`. */
   readonly #firstArguments = new Map<number, string[]>();
-  /** The last of `+@all` and `-@all` was the former: where the text of the rules starts from. */
+  /** True if `+@all` came after the last `-@all`. The description of the rules starts with that rule. */
   #startsFromAll = false;
   #rules: { readonly allow: boolean; readonly what: string }[] = [];
   #keys: KeyPattern[] = [];
@@ -61,7 +61,7 @@ export class Selector {
     return this.allCommands && this.allKeys && this.allChannels;
   }
 
-  /** Applies one rule (`+get`, `~user:*`, `resetkeys`…); returns what is wrong with it, or null. */
+  /** Applies one rule (`+get`, `~user:*`, `resetkeys`…). Returns an error, or null on success. */
   apply(rule: string): RuleError | null {
     switch (rule.toLowerCase()) {
       case 'allkeys':
@@ -116,7 +116,7 @@ export class Selector {
     return this.#allowed[id] === 1;
   }
 
-  /** Some command may run with certain first arguments only: ask {@link allowsFirst}. */
+  /** Some command is allowed only with certain first arguments; check with {@link allowsFirst}. */
   get hasFirstArguments(): boolean {
     return this.#firstArguments.size > 0;
   }
@@ -144,8 +144,8 @@ export class Selector {
   }
 
   /**
-   * May bytes[start, end) be used as a channel? `literal`: it is itself a pattern (PSUBSCRIBE), which must
-   * then be one of the allowed patterns as it is written.
+   * Whether bytes[start, end) is an allowed channel. With `literal`, the value is itself a pattern (PSUBSCRIBE) and
+   * must equal an allowed pattern exactly.
    */
   allowsChannel(bytes: Uint8Array, start: number, end: number, literal: boolean): boolean {
     if (this.allChannels) return true;
@@ -159,7 +159,7 @@ export class Selector {
     return false;
   }
 
-  /** `+@all -@dangerous`: always starts from all or nothing. */
+  /** Formats the command rules, such as `+@all -@dangerous`. The result always starts with `+@all` or `-@all`. */
   describeCommands(): string {
     let out = this.#startsFromAll ? '+@all' : '-@all';
     for (const { allow, what } of this.#rules) out += ` ${allow ? '+' : '-'}${what}`;
@@ -244,7 +244,7 @@ export class Selector {
       this.#record(name, allow);
       return null;
     }
-    // `+cmd|argument`: an argument of a command without subcommands; may only be allowed
+    // `+cmd|argument` allows one first argument of a command without subcommands. It has no `-` form.
     const bar = name.lastIndexOf('|');
     if (!allow || bar === -1) return RULE_ERRORS.unknownCommand;
     const parent = this.#catalog.find(name.slice(0, bar));

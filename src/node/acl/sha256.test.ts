@@ -17,7 +17,7 @@ test('the digest of "abc" is the one in FIPS 180-4', () => {
   );
 });
 
-test('digests are equal only as a whole', () => {
+test('digests are equal only if their lengths and all digits match', () => {
   const digest = sha256(utf8('a'));
   expect(equalDigests(digest, sha256(utf8('a')))).toBe(true);
   expect(equalDigests(digest, `${digest.slice(0, -1)}0`)).toBe(false);

@@ -1,6 +1,6 @@
 /**
- * SHA-256 (FIPS 180-4) of passwords, without `node:crypto` so that the room stays pure. It runs once an
- * AUTH; it is not meant for bulk data.
+ * Implements SHA-256 (FIPS 180-4) for passwords without `node:crypto`, so that this module stays free of Node.js
+ * imports. It runs once per AUTH and is too slow for bulk data.
  */
 import { hex } from '#base/bytes.ts';
 
@@ -79,7 +79,7 @@ export function sha256(bytes: Uint8Array, start = 0, end = bytes.length): string
   return hex(out);
 }
 
-/** True when both digests are the same; takes the same time wherever they differ. */
+/** Compares two digests in constant time. */
 export function equalDigests(a: string, b: string): boolean {
   if (a.length !== b.length) return false;
   let difference = 0;

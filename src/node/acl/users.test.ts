@@ -22,7 +22,7 @@ const app: UserDefinition = {
   accessString: '~app:* +@all',
 };
 
-test('a user is opened by any of its passwords and by no other', () => {
+test('a user accepts each of its passwords and no other', () => {
   const user = table(app).find('app');
   expect(user?.accepts(utf8('old'))).toBe(true);
   expect(user?.accepts(utf8('new'))).toBe(true);
@@ -30,7 +30,7 @@ test('a user is opened by any of its passwords and by no other', () => {
   expect(user?.accepts(utf8(''))).toBe(false);
 });
 
-test('a user that is off is opened by nothing', () => {
+test('a disabled user accepts no password', () => {
   expect(
     table({ ...app, on: false })
       .find('app')
@@ -40,7 +40,7 @@ test('a user that is off is opened by nothing', () => {
   expect(table(open).find('app')?.accepts(utf8('old'))).toBe(false);
 });
 
-test('without a default user nobody comes in unauthenticated', () => {
+test('unauthenticated access needs an enabled default user without a password', () => {
   expect(new UserTable().isOpen).toBe(false);
   expect(table(app).isOpen).toBe(false);
   expect(table(app).default.on).toBe(false);
@@ -50,7 +50,7 @@ test('without a default user nobody comes in unauthenticated', () => {
   expect(table({ ...open, noPassword: false }).isOpen).toBe(false);
 });
 
-test('one wrong access string refuses the whole table, naming the user', () => {
+test('one invalid access string rejects the whole table, and the error names the user', () => {
   const made = UserTable.of(1, [app, { ...app, name: 'bad', accessString: '+x y' }], catalog);
   expect(isAccessError(made) && made.message).toContain('user bad');
 });
@@ -63,7 +63,7 @@ test('users are listed by name, without password digests', () => {
   ]);
 });
 
-test('equal refusals within a minute are one entry of the log, which has an end', () => {
+test('identical denials within a minute share one ACL LOG entry, and the log is bounded', () => {
   const log = new AclLog();
   const refusal = {
     reason: 'key',

@@ -1,6 +1,6 @@
 /**
- * The users of a member. They come from the transaction log (a SETTINGS entry), all at once and with a
- * revision; nothing a client sends changes them.
+ * Holds a member's ACL users. A SETTINGS entry in the transaction log replaces all of them at once, with a new
+ * revision. Clients cannot change them.
  */
 import {
   type AccessError,
@@ -12,18 +12,18 @@ import { CommandCatalog } from './catalog.ts';
 import { Selector } from './selector.ts';
 import { equalDigests, sha256 } from './sha256.ts';
 
-/** The user that a new connection is, until it authenticates as another. */
+/** The user of a new connection, until it authenticates as another user. */
 export const DEFAULT_USER = 'default';
 
-/** A user as the settings entry has it. */
+/** A user as stored in the SETTINGS entry. */
 export interface UserDefinition {
   readonly name: string;
   readonly on: boolean;
   /** SHA-256 digests as 64 lower-case hexadecimal digits. */
   readonly passwordSha256: readonly string[];
-  /** Any password will do. */
+  /** Any password is accepted. */
   readonly noPassword: boolean;
-  /** Says what may be done; `on` and `off` in it mean nothing here. */
+  /** The user's permissions. `on` and `off` in the string are ignored. */
   readonly accessString: string;
 }
 
@@ -32,7 +32,7 @@ export class User {
   readonly on: boolean;
   readonly noPassword: boolean;
   readonly selectors: readonly [Selector, ...Selector[]];
-  /** May do anything: nothing needs checking. */
+  /** The user has all permissions, so checks can be skipped. */
   readonly unrestricted: boolean;
   readonly #passwords: readonly string[];
 
@@ -49,7 +49,7 @@ export class User {
     return this.#passwords.length;
   }
 
-  /** Whether `password` opens this user. Takes equally long wherever it is wrong. */
+  /** Whether `password` authenticates this user. The comparison takes constant time. */
   accepts(password: Uint8Array): boolean {
     if (!this.on) return false;
     if (this.noPassword) return true;
@@ -69,7 +69,9 @@ export class User {
     return flags;
   }
 
-  /** One line of ACL LIST. Password digests are not shown: unsalted, they are as good as short passwords. */
+  /**
+   * Formats one line of ACL LIST. It omits the password digests, which are unsalted and would reveal short passwords.
+   */
   describe(): string {
     return `user ${this.name} ${this.flags.join(' ')} ${describeAccess(this.selectors)}`;
   }
@@ -77,13 +79,13 @@ export class User {
 
 export class UserTable {
   readonly revision: number;
-  /** The user that a new connection is. */
+  /** The user of a new connection. */
   readonly default: User;
   /** True when a connection may run commands without AUTH. */
   readonly isOpen: boolean;
   readonly #users: ReadonlyMap<string, User>;
 
-  /** Without arguments: nobody, revision 0, what a member has before its first settings entry. */
+  /** Without arguments, creates the empty table of revision 0 that a member has before its first SETTINGS entry. */
   constructor(revision = 0, users: ReadonlyMap<string, User> = new Map()) {
     this.revision = revision;
     this.#users = users;
@@ -91,15 +93,15 @@ export class UserTable {
     this.isOpen = this.default.on && this.default.noPassword;
   }
 
-  /** What a connection is while there is no user `default`: may do nothing, and nobody can become it. */
+  /** Substitutes for a missing `default` user. It has no permissions, and no client can authenticate as it. */
   static readonly nobody: User = new User(
     { name: DEFAULT_USER, on: false, passwordSha256: [], noPassword: false, accessString: '' },
     [new Selector(new CommandCatalog([]))],
   );
 
   /**
-   * The table of `definitions`, or the first error found. The node applies only what the operator has checked,
-   * but an older node may not know a newer command: such a user is then refused as a whole, never widened.
+   * Builds the table, or returns the first error. The operator has already validated the definitions, but an older node
+   * may not know a newer command. Such a definition is rejected entirely, so that permissions are never widened.
    */
   static of(
     revision: number,
@@ -121,7 +123,7 @@ export class UserTable {
     return this.#users.get(name);
   }
 
-  /** In ascending order of names, as ACL LIST and ACL USERS. */
+  /** All users sorted by name, as in ACL LIST and ACL USERS. */
   get all(): readonly User[] {
     return [...this.#users.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

@@ -1,9 +1,9 @@
-/** Messages as subscribers get them, as RESP of either protocol. */
+/** Encodes Pub/Sub messages and subscription confirmations as RESP2 or RESP3. */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
 import type { SubscriptionKind } from './subscriptions.ts';
 
-/** How the commands of a kind begin. */
+/** The command name prefix of each subscription kind. */
 const PREFIX: Readonly<Record<SubscriptionKind, string>> = {
   channel: '',
   pattern: 'p',
@@ -12,8 +12,9 @@ const PREFIX: Readonly<Record<SubscriptionKind, string>> = {
 const writer = new ReplyWriter();
 
 /**
- * V8 takes long to make an array that has more than 64 bytes of its own. So messages up to this length are parts of a
- * larger one, which is there until nobody needs any of them: not much larger, as a slow subscriber may need one alone.
+ * V8 is slow to allocate a typed array with its own buffer of more than 64 bytes. Messages up to this length are
+ * therefore views of a shared buffer. That buffer is small, because one message for a slow subscriber keeps all of it
+ * alive.
  */
 const MOST_SHARED_BYTES = 256;
 const SHARED_BYTES = 1024;
@@ -70,7 +71,10 @@ function copyToShared(length: number): Uint8Array {
   return shared.subarray(start, sharedEnd);
 }
 
-/** What a command did to a subscription, or that there was none to end: `subscribe channel count`. */
+/**
+ * Writes the confirmation of a subscribe or unsubscribe: `subscribe channel count`. `name` is null if there was no
+ * subscription to end.
+ */
 export function writeConfirmation(
   reply: ReplyWriter,
   kind: SubscriptionKind,
@@ -85,7 +89,9 @@ export function writeConfirmation(
   reply.integer(count);
 }
 
-/** Tells a subscriber that nobody asked: the slot of his shard channel has left. */
+/**
+ * Encodes the unsolicited `sunsubscribe` that a subscriber receives when the slot of its shard channel has migrated.
+ */
 export function lostChannelOf(protocol: 2 | 3, channel: Uint8Array, count: number): Uint8Array {
   writer.protocol = protocol;
   writeConfirmation(writer, 'shard-channel', false, channel, count);

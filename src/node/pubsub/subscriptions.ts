@@ -1,22 +1,23 @@
 /**
- * Who is subscribed to which channels and patterns. Names are strings of one character a byte.
+ * Tracks which connections are subscribed to which channels and patterns. Names are Latin-1 strings (one character per
+ * byte).
  *
- * Invariant: a connection has a name in its {@link Subscribed} exactly when it is among that name's subscribers here,
- * and a name without subscribers is gone.
+ * Invariant: a connection has a name in its {@link Subscribed} exactly when it is among that name's subscribers here. A
+ * name without subscribers is removed.
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { tryGlob } from '#base/glob.ts';
 
-/** Channels of the whole cluster, patterns of their names, and channels of the shard that owns their slot. */
+/** A cluster-wide channel, a pattern of such channels, or a channel local to the shard that owns its slot. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard-channel';
 
-/** What a channel or pattern in use takes, about, and each of its subscribers. */
+/** The estimated memory of a channel or pattern in use, and of each of its subscribers. */
 const TOPIC_BYTES = 400;
 const SUBSCRIBER_BYTES = 100;
 
 const NO_NAMES: ReadonlySet<string> = new Set();
 
-/** What one connection is subscribed to. */
+/** The subscriptions of one connection. */
 export class Subscribed {
   readonly #names: Record<SubscriptionKind, Set<string> | null> = {
     channel: null,
@@ -28,7 +29,7 @@ export class Subscribed {
     return this.#names[kind] ?? NO_NAMES;
   }
 
-  /** What confirmations count: channels and patterns together, shard channels by themselves. */
+  /** The count that confirmations report: channels and patterns together, shard channels separately. */
   countFor(kind: SubscriptionKind): number {
     if (kind === 'shard-channel') return this.names(kind).size;
     return this.names('channel').size + this.names('pattern').size;
@@ -38,12 +39,12 @@ export class Subscribed {
     return this.countFor('channel') + this.countFor('shard-channel') === 0;
   }
 
-  /** For {@link Subscriptions} alone. */
+  /** Only {@link Subscriptions} may call this. */
   add(kind: SubscriptionKind, name: string): void {
     (this.#names[kind] ??= new Set()).add(name);
   }
 
-  /** For {@link Subscriptions} alone. */
+  /** Only {@link Subscriptions} may call this. */
   delete(kind: SubscriptionKind, name: string): void {
     this.#names[kind]?.delete(name);
   }
@@ -53,14 +54,14 @@ export interface Subscriber {
   readonly subscribed: Subscribed;
 }
 
-/** A channel or pattern that somebody is subscribed to. */
+/** A channel or pattern with at least one subscriber. */
 export interface Topic<S> {
   readonly name: Uint8Array;
   readonly subscribers: Set<S>;
 }
 
 export class Subscriptions<S extends Subscriber> {
-  /** What they take, about. */
+  /** The estimated memory of all subscriptions. */
   bytes = 0;
   readonly #topics: Readonly<Record<SubscriptionKind, Map<string, Topic<S>>>> = {
     channel: new Map(),
@@ -68,7 +69,7 @@ export class Subscriptions<S extends Subscriber> {
     'shard-channel': new Map(),
   };
 
-  /** False when it was subscribed already. */
+  /** Returns false if the subscription already existed. */
   subscribe(subscriber: S, kind: SubscriptionKind, name: string): boolean {
     const { subscribed } = subscriber;
     if (subscribed.names(kind).has(name)) return false;
@@ -85,7 +86,7 @@ export class Subscriptions<S extends Subscriber> {
     return true;
   }
 
-  /** False when it was not subscribed. */
+  /** Returns false if the subscription did not exist. */
   unsubscribe(subscriber: S, kind: SubscriptionKind, name: string): boolean {
     const topics = this.#topics[kind];
     const topic = topics.get(name);
@@ -99,7 +100,7 @@ export class Subscriptions<S extends Subscriber> {
     return true;
   }
 
-  /** The connection is subscribed to nothing any more. */
+  /** Removes all subscriptions of a connection. */
   forget(subscriber: S): void {
     const { subscribed } = subscriber;
     for (const kind of ['channel', 'pattern', 'shard-channel'] as const) {
@@ -107,12 +108,12 @@ export class Subscriptions<S extends Subscriber> {
     }
   }
 
-  /** What so many new subscriptions with names of so many bytes take, if nobody has them. */
+  /** Estimates the memory of `count` subscriptions to new topics whose names total `nameBytes`. */
   static bytesOf(count: number, nameBytes: number): number {
     return count * (TOPIC_BYTES + SUBSCRIBER_BYTES) + 2 * nameBytes;
   }
 
-  /** Channels or patterns that somebody is subscribed to. */
+  /** The number of channels or patterns that have subscribers. */
   count(kind: SubscriptionKind): number {
     return this.#topics[kind].size;
   }
@@ -125,7 +126,7 @@ export class Subscriptions<S extends Subscriber> {
     return this.#topics[kind].values();
   }
 
-  /** The patterns that fit a channel; without garbage where nobody uses any. */
+  /** Returns the patterns that match a channel. Allocates nothing if there are no patterns. */
   matching(channel: Uint8Array): readonly Topic<S>[] {
     if (this.#topics.pattern.size === 0) return NO_TOPICS;
     const out: Topic<S>[] = [];
@@ -137,7 +138,7 @@ export class Subscriptions<S extends Subscriber> {
   }
 }
 
-/** The name is there as text and as bytes. */
+/** The name is stored twice, as a string and as bytes. */
 function bytesOfTopic(name: string): number {
   return TOPIC_BYTES + 2 * name.length;
 }

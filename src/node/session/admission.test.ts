@@ -3,7 +3,7 @@ import { utf8 } from '#base/bytes.ts';
 import { UserTable } from '#node/acl/users.ts';
 import { APP_USER, CLOSED_DEFAULT, OPEN_USER, slotOfText, TestHost } from './testing/host.ts';
 
-test('an unknown command, a wrong arity and a missing right come in that order', () => {
+test('admission checks the command name, the arity and the permissions, in that order', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER]);
   const client = host.connect();
   expect(client.send('nosuch', 'a', 'b')).toBe(
@@ -48,7 +48,7 @@ test('a slot that is served elsewhere is answered MOVED, several slots CROSSSLOT
   expect(client.send('mget', '{x}1', '{x}2')).toBe('*2\r\n$-1\r\n$-1\r\n');
 });
 
-test('a key-less command that touches the keyspace is asked about as slot -1', () => {
+test('a command that touches the keyspace without keys is routed as slot -1', () => {
   const host = new TestHost();
   host.refusals.set(-1, {
     kind: 'error',
@@ -61,7 +61,7 @@ test('a key-less command that touches the keyspace is asked about as slot -1', (
   expect(client.send('ping')).toBe('+PONG\r\n');
 });
 
-test('without memory only what takes memory is refused', () => {
+test('when out of memory, only commands that need memory are refused', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('set', 'k', 'v');
@@ -74,7 +74,7 @@ test('without memory only what takes memory is refused', () => {
   expect(client.send('exec')).toMatch(/^-EXECABORT/);
 });
 
-test('while loading only what may run then runs; without any settings nothing does', () => {
+test('while loading, only commands with the loading flag run; before the first settings, none do', () => {
   const host = new TestHost();
   const client = host.connect();
   host.loaded = false;
@@ -85,7 +85,7 @@ test('while loading only what may run then runs; without any settings nothing do
 });
 
 test.each([[['multi']], [['watch', 'k']], [['select', '0']]])(
-  'nothing runs behind a %s that came before the users were known',
+  'no later command runs after a %s that arrived before the users were loaded',
   (command) => {
     const host = new TestHost();
     const { users } = host;
@@ -104,7 +104,7 @@ for (const [name, input] of [
   ['RESP', '*1\r\n$4\r\npost\r\nSET a 1\r\n'],
   ['a transaction', 'MULTI\r\nSET a 1\r\nPOST\r\nEXEC\r\n'],
 ]) {
-  test(`what a browser was made to send closes the connection, and nothing behind it runs: ${name}`, () => {
+  test(`an HTTP request from a browser closes the connection, and no later command runs: ${name}`, () => {
     for (const users of [[OPEN_USER], [CLOSED_DEFAULT]]) {
       const host = new TestHost(users);
       const client = host.connect();
@@ -117,7 +117,7 @@ for (const [name, input] of [
   });
 }
 
-test('a key that its elements would repeat too often in the log is refused, alone and in MULTI', () => {
+test('a command is refused if key length times element count is too large, alone and in MULTI', () => {
   const host = new TestHost();
   const client = host.connect();
   const elements = Array.from({ length: 1000 }, (_, i) => i);

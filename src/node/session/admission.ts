@@ -1,6 +1,6 @@
 /**
- * A command on its way to the runner: the checks, in the order of Redis' processCommand. It runs, is queued by
- * MULTI, is refused, or is parked until the host knows whether it may run here.
+ * Checks a command before it runs, in the order of Redis' processCommand. The command is then run, queued by MULTI,
+ * refused, or parked (held until the shard can decide whether it may run on this member).
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -61,7 +61,7 @@ export interface AdmissionHost<S>
   };
 }
 
-/** Takes in a command as it was sent. */
+/** Looks up a newly received command, checks its arity and admits it. */
 export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args: Arguments): void {
   let entry = host.node.commands.find(args);
   if (entry === undefined) {
@@ -88,7 +88,7 @@ export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args
   admitKnown(session, host, entry, args);
 }
 
-/** Takes in a well-formed command, for the first time or after it was parked. */
+/** Admits a well-formed command, for the first time or after it was parked. */
 export function admitKnown<S extends Client>(
   session: S,
   host: AdmissionHost<S>,
@@ -136,7 +136,10 @@ export function admitKnown<S extends Client>(
   }
 }
 
-/** True when the command is the primary's, and that is another member: it is parked, or refused when there is none. */
+/**
+ * Returns true if the command needs the primary and this member is not the primary. The command is then parked, or
+ * refused if there is no primary.
+ */
 function isLedOn<S extends Client>(
   session: S,
   host: AdmissionHost<S>,
@@ -151,7 +154,7 @@ function isLedOn<S extends Client>(
   return true;
 }
 
-/** Checks the user's rights; answers and returns false when they do not suffice. */
+/** Checks the user's permissions. If they are insufficient, replies with an error and returns false. */
 function isAllowed<S extends Client>(
   session: S,
   host: AdmissionHost<S>,
@@ -182,7 +185,7 @@ function slotOfAll<S extends Client>(
   return slot === NO_SLOT && !transaction.touchesKeyspace ? keyless : slot;
 }
 
-/** Asks the host whether the slot is served here; answers or parks and returns false when not. */
+/** Checks that this member serves the slot. If not, replies or parks the command and returns false. */
 function isRouted<S extends Client>(
   session: S,
   host: AdmissionHost<S>,
@@ -201,7 +204,7 @@ function isRouted<S extends Client>(
     answerRefusal(session, host, entry, slot, refusal);
     return false;
   }
-  // only what would run now has to wait: EXEC will, for all that was queued
+  // A command that is only queued need not wait: EXEC waits for the whole transaction.
   if (session.transaction.open && !entry.runsInMulti) return true;
   session.park(entry, args);
   return false;
@@ -227,7 +230,7 @@ function queue<S extends Client>(
   args: Arguments,
 ): void {
   const { transaction, output } = session;
-  // what will not run is not kept
+  // A transaction that will be aborted does not store its commands.
   if (!transaction.broken) transaction.add(entry, args);
   if (transaction.bytes > host.limits.queryBufferBytes) {
     endByError(session, host, ERRORS.transactionTooBig);

@@ -121,7 +121,7 @@ test('a command with very many keys finds each of them, in any order', () => {
   expect(client.send('DEL', '', ...keys)).toBe(':5000\r\n');
 });
 
-test('FLUSHALL and FLUSHDB keep the order of swapped databases, which is no key of theirs', () => {
+test('FLUSHALL and FLUSHDB work after SWAPDB, although the database mapping is not among their keys', () => {
   const { admin } = standalone();
   for (const flush of ['FLUSHALL', 'FLUSHDB']) {
     admin('SWAPDB 0 1');

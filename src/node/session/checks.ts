@@ -1,4 +1,4 @@
-/** The parts of checking a command that need no state of the connection. */
+/** Implements the admission checks that need no connection state, such as finding the slot of a command's keys. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
@@ -13,7 +13,7 @@ import type { Transaction } from './transaction.ts';
 export const NO_SLOT = -1;
 /** More than one slot among the keys. */
 export const CROSS_SLOT = -2;
-/** It touches no keyspace, so it runs wherever it is. */
+/** The command does not touch the keyspace, so any member can run it. */
 export const NOWHERE = -3;
 
 const SPACE = 0x20;
@@ -36,10 +36,10 @@ export function slotOf(entry: CommandEntry, args: Arguments, keyspace: Keyspace)
   return slot;
 }
 
-/** {@link slotOf} for keys whose number stands right before them: those of a script. */
+/** {@link slotOf} for keys that directly follow their count, as in EVAL. */
 function slotOfCounted(args: Arguments, countAt: number, keyspace: Keyspace): number {
   const last = countAt + (args.clampedInteger(countAt) ?? 0);
-  // wrong numbers are the command's to refuse
+  // The command itself rejects an invalid count.
   if (last >= args.count) return NO_SLOT;
   let slot = NO_SLOT;
   for (let at = countAt + 1; at <= last; at++) {
@@ -50,7 +50,7 @@ function slotOfCounted(args: Arguments, countAt: number, keyspace: Keyspace): nu
   return slot;
 }
 
-/** Does the command name a key that no client may have (`#node/keyspace/databases.ts`)? */
+/** Whether the command names a key with the reserved prefix (`#node/keyspace/databases.ts`). */
 export function namesKeptKey(entry: CommandEntry, args: Arguments): boolean {
   const { keyAt } = entry;
   if (keyAt > 0) return hasPrefix(args.bytes, args.start(keyAt), args.end(keyAt));
@@ -86,7 +86,7 @@ export function admitKeys(
   }
 }
 
-/** The code of an error reply at `from`: `WRONGTYPE` of `-WRONGTYPE Operation…`. */
+/** Extracts the code of the error reply at `from`, such as `WRONGTYPE` from `-WRONGTYPE Operation…`. */
 export function errorCode(bytes: Uint8Array, from: number): string {
   let code = '';
   for (let at = from + 1; bytes[at] !== SPACE && bytes[at] !== CR && code.length < 32; at++) {
@@ -108,7 +108,7 @@ export function unknownSubcommand(args: Arguments, container: string): string {
   return ERRORS.unknownSubcommand(args.text(1).slice(0, 128), container.toUpperCase());
 }
 
-/** One slot of all the keys of what is queued, {@link NO_SLOT} or {@link CROSS_SLOT}. */
+/** Returns the slot of all keys in a transaction, {@link NO_SLOT} or {@link CROSS_SLOT}. */
 export function slotOfQueue(transaction: Transaction, keyspace: Keyspace): number {
   const { entries } = transaction;
   let slot = NO_SLOT;
@@ -139,7 +139,7 @@ export function growsLongKey(entry: CommandEntry, args: Arguments, limits: Comma
   return false;
 }
 
-/** Would the command, or what EXEC is to run, take memory? */
+/** Whether the command, or the transaction that EXEC would run, may need more memory. */
 export function growsMemory(entry: CommandEntry, transaction: Transaction): boolean {
   if (entry.isExec) return transaction.entries.some((queued) => queued.denyOom);
   return entry.denyOom || (transaction.open && !entry.runsInMulti);

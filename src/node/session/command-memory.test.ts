@@ -1,4 +1,4 @@
-/** Commands that can make far more than they were sent are refused before they change anything. */
+/** Tests that commands whose result can be far larger than their request are refused before they change anything. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { type TestClient, TestHost } from './testing/host.ts';

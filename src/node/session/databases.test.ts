@@ -1,4 +1,4 @@
-/** Databases beyond what `test/conformance/databases.test.ts` compares with a real server. */
+/** Tests the behavior of multiple databases that `test/conformance/databases.test.ts` cannot compare with Redis. */
 import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
 import { prefixOf } from '#node/keyspace/databases.ts';
@@ -10,7 +10,7 @@ function plainHost(): TestHost {
   return host;
 }
 
-test('no client may name a key of another database, in whatever way', () => {
+test('no command accepts a key with the reserved database prefix', () => {
   const name = Uint8Array.of(...prefixOf(3), 0x6b);
   const refused = /^-ERR no key may begin with these bytes/;
   for (const clusterMode of [false, true]) {
@@ -24,7 +24,7 @@ test('no client may name a key of another database, in whatever way', () => {
     client.send('MULTI');
     expect(client.send('SET', name, 'v')).toMatch(refused);
     expect(client.send('EXEC')).toMatch(/^-EXECABORT/);
-    // shorter ones are names like others
+    // A part of the prefix is an ordinary key name.
     expect(client.send('SET', name.subarray(0, 7), 'v')).toBe('+OK\r\n');
     expect(host.keyspace.sizeOf(3)).toBe(0);
   }
@@ -39,7 +39,7 @@ test('in cluster mode there is one database', () => {
   expect(client.send('copy', 'k', '{k}l', 'db', 1)).toBe('-ERR DB index is out of range\r\n');
 });
 
-test('W2: what is read after a SWAPDB waits for its commit, in every database', () => {
+test('W2: reads in every database wait for the commit of a SWAPDB', () => {
   const host = plainHost();
   const [one, other] = [host.connect(), host.connect()];
   one.send('set', 'k', 'v');
@@ -56,7 +56,7 @@ test('W2: what is read after a SWAPDB waits for its commit, in every database', 
   expect(other.send('get', 'k')).toBe('$1\r\nv\r\n');
 });
 
-test('the database of a connection is what its script began with, however that ends', () => {
+test('SELECT in a script does not change the database of the connection, even if the script fails', () => {
   const client = plainHost().connect();
   client.send('select', 2);
   client.send('eval', "redis.call('select', 3) error('x')", 0);
@@ -67,7 +67,7 @@ test('the database of a connection is what its script began with, however that e
   expect(client.send('get', 'k')).toBe('$4\r\nin 3\r\n');
 });
 
-test('values of any size go to other databases whole', () => {
+test('values of any size are stored intact in other databases', () => {
   const client = plainHost().connect();
   client.send('select', 1);
   for (const length of [0, 1, 100_000, 5_000_000, 7]) {

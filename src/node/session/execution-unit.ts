@@ -1,11 +1,11 @@
 /**
- * The unit that runs: one command with all that it runs, or one asking of a command that blocked. The host leaves the
- * open batch open from its begin to its end, so that its effects are applied whole (W4).
+ * Tracks the current execution unit: one command with everything that it runs, or one retry of a blocked command. The
+ * host does not close the open batch during a unit, so the unit's effects are applied atomically (W4).
  *
- * This alone knows what the unit has read and changed; so it alone decides what a reply waits for, and what others
- * learn by the unit (rules W1, W2 and W10).
+ * Only this class knows what the unit has read and changed. It therefore decides which batch the unit's reply and
+ * pushes wait for (W1, W2, W10).
  *
- * Within a unit that has its reply others may begin, for those whom it woke: each has a reply of its own.
+ * After a unit has written its reply, nested units may run for the commands that it woke. Each has its own reply.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -21,11 +21,11 @@ export interface UnitHost
 }
 
 export class Unit {
-  /** It reads everything: its reply waits for the newest batch. */
+  /** The unit reads the whole keyspace, so its reply waits for the newest batch. */
   readsWhole = false;
   readonly #host: UnitHost;
   readonly #keyspace: Keyspace;
-  /** Length of the recorded effects when it began. */
+  /** The length of the recorded effects when the unit began. */
   #effectsBefore = 0;
 
   constructor(host: UnitHost) {
@@ -33,7 +33,7 @@ export class Unit {
     this.#keyspace = host.keyspace;
   }
 
-  /** For a command that touches the keyspace; others need none. */
+  /** Begins a unit. Only commands that touch the keyspace need one. */
   begin(entry: CommandEntry): void {
     this.readsWhole = entry.readsWhole;
     this.#effectsBefore = this.#keyspace.effects.length;
@@ -41,8 +41,8 @@ export class Unit {
   }
 
   /**
-   * The command has run or was asked; its reply, unless it blocks, stands in the output from `from` on. Returns what
-   * the reply waits for.
+   * Completes the reply at offset `from` after a command has run or been retried; a blocked command has no reply yet.
+   * Returns the batch that the reply waits for.
    */
   finishReply(session: Session, entry: CommandEntry, from: number): number {
     const { output } = session;
@@ -66,14 +66,14 @@ export class Unit {
     return touchesKeyspace && this.#keyspace.effects.length !== this.#effectsBefore;
   }
 
-  /** What others learn by the unit's pushes waits like its reply, and for what its connection wrote before (W10). */
+  /** The unit's pushes wait for the same batch as its reply, and for the earlier writes of its connection (W10). */
   #decidePushes({ lastWrite }: Session, awaited: number): void {
     const { pushes, waitsForCommit } = this.#host;
     if (waitsForCommit) pushes.decide(Math.max(awaited, lastWrite > 0 ? lastWrite : awaited));
     else pushes.decide(awaited);
   }
 
-  /** The newest batch that what the unit has read or changed depends on. */
+  /** Returns the batch that the unit's reply waits for, and records the session's last write. */
   #awaitedBatch(session: Session): number {
     const host = this.#host;
     const keyspace = this.#keyspace;
@@ -81,7 +81,7 @@ export class Unit {
     return host.waitsForCommit ? this.seenBatch : WAITS_FOR_LEASE;
   }
 
-  /** The newest batch that it has read or made something of. */
+  /** The newest batch whose data the unit has read or written. */
   get seenBatch(): number {
     const { awaitedBatch } = this.#keyspace;
     if (!this.readsWhole) return awaitedBatch;
@@ -89,7 +89,7 @@ export class Unit {
     return newestBatch > awaitedBatch ? newestBatch : awaitedBatch;
   }
 
-  /** The same for a command that has not touched the keyspace. */
+  /** Returns the batch awaited by the reply of a command that did not touch the keyspace. */
   #ownWrites({ lastWrite }: Session, { waitsForOwnWrites }: CommandEntry): number {
     if (!waitsForOwnWrites) return LEAVES_AT_ONCE;
     return this.#host.waitsForCommit ? lastWrite : WAITS_FOR_LEASE;

@@ -6,7 +6,7 @@ import { OPEN_USER, request, type TestClient, TestHost } from './testing/host.ts
 
 const ROUNDS = 4000;
 
-/** What is sent back must be whole RESP2 or RESP3 replies. */
+/** Counts the replies in `text`. Throws unless it consists of complete RESP2 or RESP3 replies. */
 function replies(text: string): number {
   let count = 0;
   let at = 0;
@@ -33,7 +33,7 @@ function skip(text: string, at: number): number {
   return end;
 }
 
-/** Throws, saying what led there, when what came back is not whole replies. */
+/** Throws an error that includes the input `what` if the output is not a sequence of complete replies. */
 function check(client: TestClient, what: unknown): void {
   const text = client.connection.take();
   try {
@@ -46,7 +46,7 @@ function check(client: TestClient, what: unknown): void {
   }
 }
 
-test('random bytes never throw, and end in a protocol error or go on', () => {
+test('random bytes cause at most a protocol error and never throw', () => {
   const seed = 1122;
   const random = new Prng(seed);
   const alphabet = utf8('*$0123456789-\r\n\r\n "\'\\xGETSPING\0\xff');
@@ -116,7 +116,7 @@ test('mutated requests for every command never throw', () => {
   }
 });
 
-test('whatever the host does in between, replies stay whole, in order and one each', () => {
+test('each command gets one complete reply, in order, despite commits and backpressure', () => {
   const seed = 3311;
   const random = new Prng(seed);
   const host = new TestHost();

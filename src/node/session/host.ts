@@ -1,12 +1,13 @@
 /**
- * The interfaces through which sessions use their shard. Each part of this module picks the members that it needs.
- * The shard implements all of them, and so does `testing/host.ts`.
+ * Defines the interfaces through which sessions use their shard (the host). Each part of this module picks the members
+ * that it needs. The shard implements all of them, and so does `testing/host.ts`.
  *
- * The order of calls for one command (or one EXEC, which is one unit, rule W4):
- * `route`* → `beginUnit` → the commands run on `keyspace` → `endUnit(awaitedBatch)`. Between `beginUnit` and
- * `endUnit` the host must not close the open batch: everything recorded there is one unit. Commands that
- * never reach the keyspace are not announced: their replies leave at once (rule W1), behind what is withheld.
- * When a session has consumed its input it calls `awaitTurn`; at the end of the turn the host lets go what may.
+ * The order of calls for one command (or one EXEC, which is one execution unit, W4) is:
+ * `route`* → `beginUnit` → the commands run on `keyspace` → `endUnit(awaitedBatch)`.
+ *
+ * The host must not close the open batch between `beginUnit` and `endUnit`. Commands that never touch the keyspace need
+ * no unit; their replies wait only for earlier pending replies (W1). A session calls `awaitTurn` after it has consumed
+ * its input, and the host sends the releasable replies at the end of the event-loop iteration.
  */
 import type { Clock } from '#base/clock.ts';
 import type { AclLog } from '#node/acl/log.ts';
@@ -21,9 +22,9 @@ import type { ClientMemory } from './connection/client-memory.ts';
 import type { PushLimits } from './push/push-queue.ts';
 import type { CommandStatistics } from './statistics.ts';
 
-/** What scripts need of the shell. */
+/** The platform functions that scripts need. */
 export interface LuaParts {
-  /** lua.wasm, compiled when it is first asked for; null where there is none. */
+  /** lua.wasm, compiled on first use; null if it is unavailable. */
   readonly program: WebAssembly.Module | null;
   /** 40 lower-case hexadecimal digits. */
   sha1(bytes: Uint8Array): string;
@@ -33,30 +34,35 @@ export interface LuaParts {
   collectGarbage(): void;
 }
 
-/** Why a command cannot run here now. Hosts keep these objects and hand out the same ones again. */
+/** The reason why a command cannot run on this member now. Hosts reuse these objects. */
 export type Refusal =
-  /** Redis' `MOVED slot endpoint`; `endpoint` is `host:port` for the listener that the client came by. */
+  /** Redis' `MOVED slot endpoint`; `endpoint` is `host:port` for the listener that accepted the client. */
   | { readonly kind: 'moved'; readonly endpoint: string }
-  /** Not here or not now: an error line, without the leading `-` and the line end: `CLUSTERDOWN …`. */
+  /** An error line without the leading `-` and the line ending, such as `CLUSTERDOWN …`. */
   | { readonly kind: 'error'; readonly line: string }
-  /** No writes here: an error line as Redis' `processCommand` refuses by, so that EXEC answers EXECABORT with it. */
+  /**
+   * Writes are refused. The error is treated like a rejection by Redis' `processCommand`, so EXEC reports it as
+   * EXECABORT.
+   */
   | { readonly kind: 'denied'; readonly line: string }
-  /** Nowhere now: the connection ends without an answer, behind the replies to what came before. */
+  /**
+   * No member can run the command now. The connection closes after the earlier replies, without a reply to this one.
+   */
   | { readonly kind: 'close' }
-  /** Run it later: the session keeps the command and goes on with it when `Session.resume` is called. */
+  /** The session keeps the command and retries it when `Session.resume` is called. */
   | { readonly kind: 'park' };
 
 export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryBufferBytes'> {
-  /** Most bytes of one unfinished request before authentication. */
+  /** The maximum size of an incomplete request before authentication. */
   readonly unauthenticatedQueryBufferBytes: number;
-  /** Withheld and unsent reply bytes of one connection above which its session stops reading (rule W9). */
+  /** A session stops reading when its pending and unsent replies exceed this many bytes (W9). */
   readonly withheldReplyBytes: number;
   readonly pushes: PushLimits;
-  /** Bytes of replies that have not left at which the connection is cut off; infinite for never. */
+  /** A connection is closed when its unsent replies reach this many bytes; infinite for no limit. */
   readonly mostUnreadBytes: number;
-  /** What all subscriptions together may take. */
+  /** The memory limit for all subscriptions together. */
   readonly subscriptionBytes: number;
-  /** A script that runs this long where it cannot be paused is ended. */
+  /** A script is terminated if it runs this long at a point where it cannot be paused. */
   readonly scriptStallMs: number;
 }
 
@@ -64,12 +70,15 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
 export interface ShardState {
   readonly keyspace: Keyspace;
   readonly node: NodePort;
-  /** False: clients see a plain Redis. No command has a slot, so any keys go together. */
+  /** False in standalone mode, in which commands have no slot and can combine any keys. */
   readonly clusterMode: boolean;
   readonly clock: Clock;
-  /** Monotonic time of this turn, in milliseconds: for what need not be exact. */
+  /** The approximate monotonic time, in milliseconds, cached for this event-loop iteration. */
   readonly turnMs: number;
-  /** Where sessions write what may leave when this turn ends; the host clears it when it has released them. */
+  /**
+   * The shared buffer for replies that can be sent at the end of this iteration. The host clears it after it sends
+   * them.
+   */
   readonly replies: ReplyWriter;
   readonly clientMemory: ClientMemory;
   readonly lua: LuaParts;
@@ -79,64 +88,65 @@ export interface ShardState {
   /** Replaced as a whole when a SETTINGS entry is applied; then `Session.usersChanged` of every session is called. */
   readonly users: UserTable;
   /**
-   * False until the member has recovered: everything without the `loading` flag is answered `LOADING`. While
-   * `users.revision` is 0 (no settings yet) everything is.
+   * False until the member has recovered. Until then, commands without the `loading` flag get `LOADING`. While
+   * `users.revision` is 0 (no settings yet), all commands do.
    */
   readonly loaded: boolean;
   /**
-   * True when `maxmemory` is reached, and no key may be evicted, or the disk is at its soft limit: commands with
-   * `denyoom` are refused. Asked before each of these alone, as asking evicts.
+   * True if `maxmemory` is reached and no key can be evicted, or if the disk is at its soft limit. Commands with
+   * `denyoom` are then refused. Read it only before such a command, because reading it evicts keys.
    */
   readonly outOfMemory: boolean;
-  /** Of the two, it is the disk: the text of the refusal says so. */
+  /** The disk is the cause of {@link outOfMemory}. This selects the error message. */
   readonly diskFull: boolean;
   /** A limit of rule W9 is reached: sessions stop consuming input until `Session.resume` is called. */
   readonly overloaded: boolean;
-  /** What commands may make must be of this format level at most. */
+  /** The highest format level that a command's effects may require. */
   readonly formatLevel: number;
-  /** The newest index that has or will have effects (the open batch counts when it is not empty). */
+  /** The number of the newest batch with effects, including the open batch if it is not empty. */
   readonly newestBatch: number;
   /** False with `durability: async`: replies wait for the lease alone (lifts W1 and W2). */
   readonly waitsForCommit: boolean;
-  /** A client is about to read here as at a replica (READONLY). */
+  /** Reports that a client wants replica reads (READONLY). */
   replicaRead(): void;
-  /** A browser was made to send commands from `address`; its connection is closed. */
+  /** Reports that an HTTP request from `address`, probably a browser, was rejected and its connection closed. */
   webRequestRefused(address: string): void;
 }
 
 /** Decides where and when a command of session `S` may run. */
 export interface Router<S> {
   /**
-   * May a command that reads (or, if `write`, changes) `slot` run here now? `slot` is -1 for a command that
-   * touches the keyspace without naming keys (DBSIZE, FLUSHALL), and for all without cluster mode. null means
-   * yes. `readOnly` is the session's READONLY state; `entry` is for hosts that want to know more.
+   * Returns null if a command that reads (or, if `write`, changes) `slot` may run on this member now. `slot` is -1 for
+   * a command that touches the keyspace without naming keys (DBSIZE, FLUSHALL), and for all commands in standalone
+   * mode.
    */
   route(slot: number, write: boolean, session: S, entry: CommandEntry): Refusal | null;
   /**
-   * Without cluster mode: a command that not any member may answer has come. Null: it runs here. `park`: its
-   * connection is led to the primary, by `Session.leave`, or the command is asked for again.
+   * In standalone mode, routes a command that may need the primary. Returns null if it runs on this member. After
+   * `park`, the host either proxies the connection to the primary (`Session.leave`) or retries the command.
    */
   leadOn(session: S, entry: CommandEntry): Refusal | null;
-  /** Does a slot that a command has come by without naming it belong to this shard? */
+  /** Whether this shard owns a slot that a command reached without naming it in its keys. */
   owns(slot: number): boolean;
-  /** Writes to this slot, or to all keys (-1), have to wait until slots have moved; a script cannot. */
+  /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */
   holdsWrites(slot: number): boolean;
-  /** Why a script of this connection may not write here now: an error; null when it may. */
+  /** Returns the error for a write by this connection's script, or null if the script may write. */
   refusalOfWrite(session: S): string | null;
 }
 
 /** Keeps the effects of an execution unit in one batch. */
 export interface UnitBoundaries {
-  /** A unit starts: calls `keyspace.beginCommand()`, at this turn's time. */
+  /** Starts a unit: calls `keyspace.beginCommand()` with the time of this event-loop iteration. */
   beginUnit(): void;
   /**
-   * The unit ended. `awaitedBatch` is the highest index that its reply depends on, 0 when it depends on nothing but
-   * the lease. The host may close the batch now.
+   * Ends the unit, after which the host may close the batch. `awaitedBatch` is the newest batch that the reply depends
+   * on, or 0 if it depends only on the lease.
    */
   endUnit(awaitedBatch: number): void;
   /**
-   * A script takes long: its unit stays open, and nothing else may touch the keyspace, while `runner.scripts.paused`.
-   * Call `runner.resumeScript` in each turn until it is over, and `runner.abandonScript` before a step-down.
+   * Reports that a long-running script was paused. While `runner.scripts.paused`, its unit stays open and nothing else
+   * may touch the keyspace. The host must call `runner.resumeScript` in each event-loop iteration until the script
+   * ends, and `runner.abandonScript` before a step-down.
    */
   scriptPaused(): void;
   /**
@@ -149,21 +159,24 @@ export interface UnitBoundaries {
 /** Calls sessions of type `S` back later. */
 export interface Scheduler<S> {
   /**
-   * Commands that wait for keys may run now. When they may again, or there were many, the host calls
-   * `runner.waker.serve` at the end of a turn.
+   * Whether commands blocked on keys may be retried now. If some were deferred, because this was false or there were
+   * too many, the host calls `runner.waker.serve` at the end of an event-loop iteration.
    */
   readonly servesWaiting: boolean;
-  /** Call the session's `release(index)` at the end of this turn, after which nothing of it is in `replies`. */
+  /**
+   * Schedules the session's `release` for the end of this event-loop iteration. After that call, the session has
+   * nothing in `replies`.
+   */
   awaitTurn(session: S): void;
   /**
-   * The session's command is blocked: ask it by `runner.waker.wake` when the copies that it waits for may be there, and
-   * at its deadline; or end it by `runner.waker.unblock`. The waker itself sees to those that wait for keys.
+   * Registers a blocked command. The host calls `runner.waker.wake` when the awaited replicas may have the write and at
+   * the deadline, or ends the command with `runner.waker.unblock`. The waker itself handles key changes.
    */
   awaitWake(session: S, command: BlockedCommand): void;
-  /** The session has answered: forget what {@link awaitWake} said. */
+  /** Cancels {@link awaitWake}. */
   awaitNoWake(session: S): void;
-  /** Call the session's `resume` in a later turn: it had stopped at its own limit and may go on. */
+  /** Schedules the session's `resume` for a later iteration, after the session had stopped at its own limit. */
   resumeLater(session: S): void;
-  /** The connection is over, for whatever reason; called once. The host forgets the session. */
+  /** Called once when the connection ends for any reason. The host drops the session. */
   ended(session: S): void;
 }

@@ -4,7 +4,7 @@ import { CommandStatistics } from './statistics.ts';
 
 test('percentiles are those that HdrHistogram gives with two significant digits', () => {
   const latencies = new Latencies();
-  // as redis-server shows single calls: latency_percentiles_usec_…:p50=33.023
+  // The values that redis-server reports for a single call: latency_percentiles_usec_…:p50=33.023
   for (const [milliseconds, shown] of [
     [0.0000005, 0.001],
     [0.004, 4.015],
@@ -22,7 +22,7 @@ test('percentiles are those that HdrHistogram gives with two significant digits'
   ]);
 });
 
-test('LATENCY HISTOGRAM counts up to each power of two that adds something', () => {
+test('LATENCY HISTOGRAM reports a cumulative count for each power of two that adds samples', () => {
   const latencies = new Latencies();
   for (const [microseconds, count] of [
     [0.5, 2],
@@ -43,7 +43,7 @@ test('LATENCY HISTOGRAM counts up to each power of two that adds something', () 
   expect([...latencies.between([0.000001, 0.0001, 0.5])]).toEqual([2, 16, 0, 1]);
 });
 
-test('the first calls of a command are all timed, later ones stand for others', () => {
+test('the first calls of a command are all timed, and later calls are sampled with weights', () => {
   const statistics = new CommandStatistics(2);
   let first = 0;
   let weights = 0;

@@ -1,10 +1,10 @@
 /**
- * How long a command took, as counts by duration: the buckets of Redis' histograms (HdrHistogram with two significant
- * digits), so that percentiles are the same numbers. Below 256 ns each nanosecond has a bucket, above that each power
- * of two has 128. Memory is fixed, and a duration costs an addition.
+ * Implements the latency histogram of one command. It has the same buckets as Redis (HdrHistogram with two significant
+ * digits), so percentiles match. Below 256 ns each nanosecond has a bucket; above that, each power of two has 128.
+ * Memory is fixed, and recording a duration costs one addition.
  */
 
-/** Longer ones count as this, in nanoseconds. */
+/** Longer durations are clamped to this many nanoseconds. */
 const LONGEST = 1_000_000_000;
 const BUCKETS = 3072;
 /** The upper bounds of LATENCY HISTOGRAM begin here and double. */
@@ -27,14 +27,14 @@ export class Latencies {
   total = 0;
   readonly #counts = new Float64Array(BUCKETS);
 
-  /** `count` commands took so long. */
+  /** Records `count` calls of this duration. */
   add(milliseconds: number, count: number): void {
     const nanoseconds = Math.max(0, Math.min(LONGEST, Math.round(milliseconds * 1e6)));
     this.#counts[bucketOf(nanoseconds)] += count;
     this.total += count;
   }
 
-  /** So many percent took no longer than this, in microseconds. */
+  /** Returns a percentile, in microseconds. */
   percentile(percent: number): number {
     const wanted = Math.max(1, Math.floor((percent / 100) * this.total + 0.5));
     let sum = 0;
@@ -43,7 +43,7 @@ export class Latencies {
     return longestOf(bucket) / 1000;
   }
 
-  /** Pairs of microseconds and how many took no longer, for each power of two up to which there are more. */
+  /** Returns pairs of upper bound (microseconds) and cumulative count, for each power of two that adds samples. */
   cumulative(): (readonly [number, number])[] {
     const pairs: (readonly [number, number])[] = [];
     let sum = 0;
@@ -57,7 +57,10 @@ export class Latencies {
     return pairs;
   }
 
-  /** How many commands there are up to each of these bounds, in ascending seconds, alone, and above the last. */
+  /**
+   * Returns the non-cumulative count for each of the ascending bounds (in seconds), then the count above the last
+   * bound.
+   */
   between(boundsSeconds: readonly number[]): Float64Array {
     const counts = new Float64Array(boundsSeconds.length + 1);
     let at = 0;

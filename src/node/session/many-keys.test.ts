@@ -1,4 +1,4 @@
-/** Commands with more keys than are fetched ahead at a time, and what comes after them. */
+/** Tests commands with more keys than are prefetched at a time, and the commands that follow them. */
 import { expect, test } from 'vitest';
 import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import { TestHost } from './testing/host.ts';
@@ -7,7 +7,7 @@ const COUNTS = [1, 2, MOST_KEYS_AHEAD, MOST_KEYS_AHEAD + 1, 3 * MOST_KEYS_AHEAD 
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-test.each(COUNTS)('each of %i keys is seen once, in its order', (count) => {
+test.each(COUNTS)('each of %i keys is processed once, in order', (count) => {
   const client = new TestHost().connect();
   const keys = Array.from({ length: count }, (_, i) => `{k}${i}`);
   expect(client.send('MSET', ...keys.flatMap((key) => [key, `of ${key}`]))).toBe('+OK\r\n');
@@ -22,7 +22,7 @@ test.each(COUNTS)('each of %i keys is seen once, in its order', (count) => {
   expect(client.send('DBSIZE')).toBe(':0\r\n');
 });
 
-test('a key that is named twice is found as the first time has left it', () => {
+test('the second occurrence of a key sees the changes made by the first', () => {
   const client = new TestHost().connect();
   client.send('MSET', '{k}a', 'short', '{k}b', '1', '{k}a', 'x'.repeat(500));
   expect(client.send('STRLEN', '{k}a')).toBe(':500\r\n');
@@ -30,15 +30,15 @@ test('a key that is named twice is found as the first time has left it', () => {
   expect(client.send('DEL', '{k}a', '{k}b', '{k}a')).toBe(':2\r\n');
 });
 
-test('the next command may have another key where one of the last stood', () => {
+test('a prefetched key is not confused with a key of the next command at the same offset', () => {
   const host = new TestHost();
   host.clusterMode = false;
   const client = host.connect();
-  // the names of all commands in this database are put together in one buffer
+  // In this database, all commands build their stored key names in one buffer.
   client.send('SELECT', 1);
   client.send('MULTI');
   client.send('MSET', 'a', 1, 'b', 2);
-  // `b` and `e` have as many bytes before them
+  // `b` and `e` are at the same offset.
   client.send('MGET', 'aaa', 'b');
   client.send('RENAME', 'a', 'e');
   client.send('EXEC');

@@ -1,9 +1,8 @@
 /**
- * Who waits for which keys: sessions whose command has blocked until one of them changes. Each key has a line, in which
- * they stand in the order of their commands.
+ * Keeps a FIFO queue of blocked sessions for each key that commands such as BLPOP wait for.
  *
- * Keys are gone through in the order in which they have changed, and of each the line from its front, until nobody is
- * left who can be answered: what one takes or moves may be what another waits for.
+ * Keys are served in the order in which they changed, and each queue from its front, until no blocked command can
+ * reply. Serving one command may change a key that another one waits for.
  */
 import { latin1, passingBytes } from '#base/bytes.ts';
 import type { KeyChanges } from '#node/commands/blocked-command.ts';
@@ -11,21 +10,21 @@ import type { Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import type { Session } from '#node/session/session.ts';
 
-/** Most sessions that are answered at once; the others are in the next turn (rule W9). */
+/** The maximum number of sessions served at once. The rest are served in the next event-loop iteration (W9). */
 export const MOST_ANSWERED = 1000;
 
 interface Waiting {
   readonly session: Session;
   readonly type: KeyType;
   readonly orLost: boolean;
-  /** One character a byte; each once. */
+  /** Distinct key names as Latin-1 strings. */
   readonly keys: readonly string[];
 }
 
 interface Line {
-  /** In the order in which they came. */
+  /** In arrival order. */
   readonly waiting: Set<Waiting>;
-  /** Those to whom a lost key is news. */
+  /** The number of waiters that must also be woken when the key is deleted or changes its type. */
   orLost: number;
 }
 
@@ -35,7 +34,7 @@ type TypeOf = (bytes: Uint8Array, length: number) => KeyType;
 export class KeyLines {
   readonly #keyspace: Keyspace;
   readonly #waiting = new Map<Session, Waiting>();
-  /** None is empty. */
+  /** The queue of each key. Empty queues are removed. */
   readonly #lines = new Map<string, Line>();
 
   constructor(keyspace: Keyspace) {
@@ -46,12 +45,16 @@ export class KeyLines {
     return this.#lines.size;
   }
 
-  /** Who waits, in the order of their commands. */
+  /** Returns the blocked sessions in the order in which they blocked. */
   sessions(): Session[] {
     return [...this.#waiting.keys()];
   }
 
-  /** Its command has blocked just now. @param args with the names that keys have in the keyspace */
+  /**
+   * Enqueues a session whose command has just blocked.
+   *
+   * @param args the arguments, with keys named as they are stored in the keyspace.
+   */
   add(session: Session, { from, end, type, orLost }: KeyChanges, args: Arguments): void {
     const keys: string[] = [];
     const waiting = { session, type, orLost, keys };
@@ -72,7 +75,7 @@ export class KeyLines {
     }
   }
 
-  /** It waits no more, if it did. */
+  /** Removes a session from all queues, if it is in any. */
   delete(session: Session): void {
     const waiting = this.#waiting.get(session);
     if (waiting === undefined) return;
@@ -89,8 +92,8 @@ export class KeyLines {
   }
 
   /**
-   * Asks those whose keys have changed. `ask` has a session answer if it can; it then waits
-   * no more.
+   * Retries the commands whose keys have changed. `ask` returns true if the command replied, which also removes it from
+   * the queues.
    */
   serve(typeOf: TypeOf, ask: (session: Session) => boolean): void {
     const keyspace = this.#keyspace;
@@ -101,12 +104,12 @@ export class KeyLines {
       const line = this.#lines.get(key);
       if (line !== undefined) left = this.#serveLine(line, key, left, typeOf, ask);
       if (left === 0) return;
-      // with what those in its own line have done to it: who stands there now has seen that
+      // This also clears changes made by the key's own queue, because the remaining waiters have seen them.
       keyspace.passChanged();
     }
   }
 
-  /** Returns how many may still be answered; at 0 others of the line may have to be asked. */
+  /** Returns how many more sessions may be served. If that is 0, this queue may still have sessions to retry. */
   #serveLine(
     line: Line,
     key: string,
@@ -120,7 +123,7 @@ export class KeyLines {
       if (type === 'none' && line.orLost === 0) break;
       if (waiting.type !== type && !waiting.orLost) continue;
       if (!ask(waiting.session)) continue;
-      // one large entry may be the reply to every reader of a stream
+      // One large stream entry may be copied into the reply of every reader.
       waiting.session.memory.measure();
       if (--left === 0 || waiting.session.clientMemoryIsOver) return 0;
       type = typeOf(passingBytes(key), key.length);

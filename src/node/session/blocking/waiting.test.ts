@@ -1,14 +1,17 @@
-/** Commands that wait for keys: who is served by what, in which order, in which unit, and with which rights. */
+/**
+ * Tests commands that block on keys: which write serves which client, in what order, in which execution unit and with
+ * which permissions.
+ */
 import { expect, test } from 'vitest';
 import { APP_USER, CLOSED_DEFAULT, type TestClient, TestHost } from '#node/session/testing/host.ts';
 
-/** A host and so many connections. */
+/** Creates a host with `count` connections. */
 function setUp(count: number): { host: TestHost; clients: TestClient[] } {
   const host = new TestHost();
   return { host, clients: Array.from({ length: count }, () => host.connect()) };
 }
 
-/** The reply of BLPOP and its like. */
+/** The reply of BLPOP and similar commands. */
 function popped(key: string, element: string): string {
   return `*2\r\n$${key.length}\r\n${key}\r\n$${element.length}\r\n${element}\r\n`;
 }
@@ -16,7 +19,7 @@ function popped(key: string, element: string): string {
 const taken = (clients: readonly TestClient[]): string[] =>
   clients.map(({ connection }) => connection.take());
 
-test('who has waited longest for a key gets its first element, and so on', () => {
+test('blocked clients receive elements in the order in which they blocked', () => {
   const { clients } = setUp(4);
   const [first, second, third, writer] = clients;
   for (const client of [first, second, third]) expect(client.send('blpop', 'k', 0)).toBe('');
@@ -28,7 +31,7 @@ test('who has waited longest for a key gets its first element, and so on', () =>
   expect(writer.send('lrange', 'k', 0, -1)).toBe('*1\r\n$1\r\nd\r\n');
 });
 
-test('replies of the connection that woke others go on where they were', () => {
+test('waking other clients does not disturb the replies of the writing connection', () => {
   const { clients } = setUp(2);
   const [reader, writer] = clients;
   reader.send('blpop', 'k', 0);
@@ -39,7 +42,7 @@ test('replies of the connection that woke others go on where they were', () => {
   expect(reader.connection.take()).toBe(popped('k', 'a'));
 });
 
-test('W4, W10: what a woken command takes is in the unit that woke it, and its reply waits for that batch', () => {
+test('W4, W10: a woken command runs in the unit that woke it, and its reply waits for that batch', () => {
   const { host, clients } = setUp(2);
   const [reader, writer] = clients;
   host.durable = true;
@@ -58,7 +61,7 @@ test('W4, W10: what a woken command takes is in the unit that woke it, and its r
   expect(reader.connection.take()).toBe(popped('k', 'a'));
 });
 
-test('a client that waits for several keys gets the first in his order that has something', () => {
+test('a client blocked on several keys pops from the first non-empty key in its argument order', () => {
   const { clients } = setUp(3);
   const [reader, other, writer] = clients;
   reader.send('blpop', '{k}1', '{k}2', '{k}2', 0);
@@ -70,7 +73,7 @@ test('a client that waits for several keys gets the first in his order that has 
   expect(taken([reader, other])).toEqual([popped('{k}1', 'a'), popped('{k}2', 'b')]);
 });
 
-test('a key of another type wakes nobody, until it becomes a list', () => {
+test('a key of another type wakes no client until it becomes a list', () => {
   const { clients } = setUp(2);
   const [reader, writer] = clients;
   reader.send('blpop', 'k', 0);
@@ -82,7 +85,7 @@ test('a key of another type wakes nobody, until it becomes a list', () => {
   expect(reader.connection.take()).toBe(popped('k', 'a'));
 });
 
-test('in EXEC nobody waits', () => {
+test('commands do not block inside EXEC', () => {
   const { clients } = setUp(1);
   const [client] = clients;
   client.send('multi');
@@ -94,7 +97,7 @@ test('in EXEC nobody waits', () => {
   expect(client.send('exec')).toBe(`*2\r\n:1\r\n${popped('k', 'a')}`);
 });
 
-test('W2: when the time is over the reply waits for who emptied the key', () => {
+test('W2: a timeout reply waits for the commit of the write that emptied the key', () => {
   const { host, clients } = setUp(2);
   const [reader, writer] = clients;
   writer.send('rpush', 'k', 'a');
@@ -109,7 +112,7 @@ test('W2: when the time is over the reply waits for who emptied the key', () => 
   expect(reader.connection.take()).toBe('*-1\r\n');
 });
 
-test('a connection that ends while it waits leaves no trace', () => {
+test('a connection that ends while blocked is removed from the wait queues', () => {
   const { host, clients } = setUp(3);
   const [gone, killed, writer] = clients;
   gone.send('blpop', 'k', 0);
@@ -121,7 +124,7 @@ test('a connection that ends while it waits leaves no trace', () => {
   expect(writer.send('llen', 'k')).toBe(':1\r\n');
 });
 
-test('who may read the key no more is told so instead, after the commit of what woke him', () => {
+test('a blocked client that lost access to the key gets NOPERM after the waking write commits', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER, { ...APP_USER, name: 'writer' }]);
   const [reader, writer] = [host.connect(), host.connect()];
   reader.send('auth', 'app', 'secret');
@@ -145,7 +148,7 @@ test('who may read the key no more is told so instead, after the commit of what 
   expect([host.statistics.calls[id], host.statistics.rejected[id]]).toEqual([0, 1]);
 });
 
-test('those that cannot be asked now are when they may', () => {
+test('blocked commands are retried when the host serves them again', () => {
   const { host, clients } = setUp(2);
   const [reader, writer] = clients;
   reader.send('blpop', 'k', 0);
@@ -157,7 +160,7 @@ test('those that cannot be asked now are when they may', () => {
   expect(reader.connection.take()).toBe(popped('k', 'a'));
 });
 
-test('CLIENT UNBLOCK ends what others wait for, when the EXEC that it stands in has replied', () => {
+test('CLIENT UNBLOCK inside EXEC unblocks other clients after the EXEC has replied', () => {
   const { clients } = setUp(3);
   const [first, second, writer] = clients;
   first.send('blpop', 'k', 0);

@@ -1,9 +1,9 @@
 /**
- * Commands that have blocked, until they answer: asked again when what they wait for may be there, and ended when their
- * time is over or somebody says so.
+ * Manages blocked commands. It retries them when their condition may be met, and ends them on a timeout or CLIENT
+ * UNBLOCK.
  *
- * Who waits for a key that a unit has changed is asked before that unit ends, so that what he takes is in the same
- * batch as what he was waiting for (W4, W10). His reply waits for what he himself has touched.
+ * A command blocked on a key is retried before the execution unit that changed the key ends. Its effects are therefore
+ * in the same batch as the change that woke it (W4, W10). Its reply waits only for the keys that it touched itself.
  */
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -52,12 +52,12 @@ export class Waker {
     this.#keyLines = new KeyLines(host.keyspace);
   }
 
-  /** Keys that commands wait for. */
+  /** The number of keys that commands are blocked on. */
   get awaitedKeys(): number {
     return this.#keyLines.keyCount;
   }
 
-  /** The command that runs has not answered: nothing else of its connection runs until it has. */
+  /** Registers the running command as blocked. Its connection runs nothing else until the command replies. */
   add(session: Session, entry: CommandEntry, command: BlockedCommand): void {
     session.blockedEntry = entry;
     session.keepBlockedArgs(this.#runner.args);
@@ -69,7 +69,7 @@ export class Waker {
     }
   }
 
-  /** The keys that commands wait for may be others: these are asked as if they had changed. */
+  /** After SWAPDB, blocked commands may refer to different keys. Requeues them and marks those keys as changed. */
   databasesSwapped(): void {
     for (const session of this.#keyLines.sessions()) {
       const { blockedCommand: command, blockedEntry: entry } = session;
@@ -80,12 +80,12 @@ export class Waker {
     this.#host.keyspace.awaitedMayHaveChanged();
   }
 
-  /** The arguments of a command that has blocked, with the names that its keys have in the keyspace. */
+  /** Returns the arguments of a blocked command, with keys named as they are stored in the keyspace. */
   #storedArgs({ blockedArgs, database }: Session, entry: CommandEntry): Arguments {
     return withStoredNames(entry, blockedArgs, this.#host.keyspace.places.of(database));
   }
 
-  /** The command of this connection will not be asked any more. */
+  /** Unregisters the blocked command of a session. */
   forget(session: Session): void {
     this.#keyLines.delete(session);
     this.#interrupted.delete(session);
@@ -94,8 +94,9 @@ export class Waker {
   }
 
   /**
-   * Asks a command, as a unit, whether the copies are there that it waits for, and at its deadline for the last time.
-   * One that waits for keys was asked when they changed: its time may be over. True when it has answered.
+   * Retries a command that waits for replicas, as its own unit; the attempt at its deadline is the last. A command
+   * blocked on keys is retried when they change, so only its deadline is checked here. Returns true if the command
+   * replied.
    */
   wake(session: Session, nowMs: number): boolean {
     const { blockedCommand: command, blockedEntry: entry } = session;
@@ -109,7 +110,7 @@ export class Waker {
     return this.#finish(session, entry, from, false);
   }
 
-  /** Ends a command with an error that says nothing of the keyspace. */
+  /** Ends a blocked command with an error that does not depend on the keyspace. */
   unblock(session: Session, error: string): void {
     const { blockedEntry } = session;
     const from = this.#runner.goTo(session, session.blockedArgs);
@@ -121,8 +122,8 @@ export class Waker {
   }
 
   /**
-   * CLIENT UNBLOCK: ends the command that the session waits for, with this error or as at its deadline, when the one
-   * that runs has replied. False when it waits for none.
+   * Implements CLIENT UNBLOCK. After the running command has replied, the session's blocked command ends with `error`,
+   * or as if it had timed out. Returns false if the session is not blocked.
    */
   interrupt(session: Session, error: string | null): boolean {
     if (session.blockedCommand === null || this.#interrupted.has(session)) return false;
@@ -135,7 +136,7 @@ export class Waker {
     return this.#interrupted.size > 0 && !this.#runner.scripts.paused;
   }
 
-  /** @param within a unit that is not over */
+  /** @param within true if called inside a unit that is still open. */
   endInterrupted(within: boolean): void {
     for (const [session, error] of this.#interrupted) {
       const { blockedCommand: command, blockedEntry: entry } = session;
@@ -151,7 +152,10 @@ export class Waker {
     this.#interrupted.clear();
   }
 
-  /** Asks, as a unit, those whose keys have changed when they could not be asked; see {@link Scheduler.servesWaiting}. */
+  /**
+   * Serves, in a new unit, the commands whose keys changed while they could not be retried. See
+   * {@link Scheduler.servesWaiting}.
+   */
   serve(): void {
     if (!this.#host.keyspace.awaitedHaveChanged) return;
     this.#host.beginUnit();
@@ -159,7 +163,7 @@ export class Waker {
     this.#host.endUnit(0);
   }
 
-  /** Asks those whose keys the unit has changed that is not over. */
+  /** Serves the commands whose keys the open unit has changed. */
   serveWithin(): void {
     this.#keyLines.serve(
       (key, length) => this.#typeOf(key, length),
@@ -171,12 +175,12 @@ export class Waker {
     const { keyspace, pushes, waitsForCommit } = this.#host;
     this.#host.beginUnit();
     const type = keyspace.peek(key, 0, length);
-    // its time may have been over, which is told
+    // The lookup may have expired the key, which causes pushes.
     if (pushes.undecided) pushes.decide(waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE);
     return type;
   }
 
-  /** Asks a command that waits for keys within the unit of another; true when it has answered. */
+  /** Retries a command blocked on keys inside another command's unit. Returns true if it replied. */
   #answerWithin(session: Session): boolean {
     const { blockedCommand: command, blockedEntry: entry } = session;
     if (command === null || entry === null) return false;
@@ -191,14 +195,14 @@ export class Waker {
     return true;
   }
 
-  /** What runs now runs for this connection, as a unit or within one; where its reply begins. */
+  /** Switches the runner to this session and begins a unit, possibly nested. Returns the offset of the reply. */
   #begin(session: Session, entry: CommandEntry): number {
     const from = this.#runner.goTo(session, session.blockedArgs);
     if (entry.touchesKeyspace) this.#unit.begin(entry);
     return from;
   }
 
-  /** The command was asked; true when it has answered. Then what came after it may run. */
+  /** Completes a retry. Returns true if the command replied, after which the session's next commands may run. */
   #finish(session: Session, entry: CommandEntry, from: number, within: boolean): boolean {
     const awaited = this.#unit.finishReply(session, entry, from);
     if (entry.touchesKeyspace && !within) this.#host.endUnit(awaited);
@@ -213,7 +217,7 @@ export class Waker {
     this.#host.resumeLater(session);
   }
 
-  /** Has a command write its reply, if it can or `isDue`: then it blocks no more. */
+  /** Retries a command. It replies and stops blocking if its condition is met or if `isDue`. */
   #ask(
     session: Session,
     command: BlockedCommand,
@@ -229,7 +233,7 @@ export class Waker {
     if (session.tracking !== null) {
       this.#host.caches.ran(session, session.tracking, entry, runner.args);
     }
-    // the time that it has waited does not count
+    // Time spent blocked does not count for the slow log.
     const { slowCommands } = runner.node;
     if (slowCommands.leastMs === 0) {
       slowCommands.note(entry, runner.args, session, 0, this.#host.clock.wallMs());
@@ -238,16 +242,19 @@ export class Waker {
     this.forget(session);
   }
 
-  /** Has a command write the reply for when its time is over. */
+  /** Writes the timeout reply of a command. */
   #giveUp(session: Session, command: BlockedCommand, entry: CommandEntry, from: number): void {
-    // that nothing was there is an answer, which depends on who took it (W2)
+    // A timeout reveals that the keys are empty, so it depends on the writes that emptied them (W2).
     if ('type' in command.awaits) this.#see(session, entry, command.awaits);
     command.giveUp(this.#runner);
     this.#count(entry, from);
     this.forget(session);
   }
 
-  /** Ends a command that may not run now. That it was asked at all shows that a key has changed (W10). */
+  /**
+   * Ends a command that is no longer permitted. The error reveals that a key has changed, so it waits for that change
+   * (W10).
+   */
   #refuse(
     session: Session,
     { awaits }: BlockedCommand,
@@ -264,14 +271,14 @@ export class Waker {
     this.forget(session);
   }
 
-  /** Looks at the keys that the command waits for, so that its reply waits for their hazards. */
+  /** Touches the keys that the command is blocked on, so that its reply waits for their hazards. */
   #see(session: Session, entry: CommandEntry, { from, end }: KeyChanges): void {
     const { keyspace } = this.#host;
     const args = this.#storedArgs(session, entry);
     for (let i = from; i < end; i++) keyspace.peek(args.bytes, args.start(i), args.end(i));
   }
 
-  /** Counts a command that has answered now, as it was not when it blocked. */
+  /** Counts a command when it replies, because it was not counted when it blocked. */
   #count(entry: CommandEntry, from: number): void {
     this.#host.statistics.begin(entry.id, false);
     this.#runner.countIfError(entry, from);

@@ -1,4 +1,4 @@
-/** One line of CLIENT LIST (Redis 7.2: catClientInfoString). */
+/** Formats a connection's line of CLIENT LIST (Redis 7.2: catClientInfoString). */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { ShardState } from '#node/session/host.ts';
@@ -7,7 +7,7 @@ import type { Input } from './input.ts';
 
 type Described = ClientState & { readonly input: Input };
 
-/** What a connection takes that has neither sent nor waits for anything: its session and its socket. */
+/** The memory of an idle connection: its session and its socket. */
 const IDLE_BYTES = 4096;
 
 function flagsOf(session: Described, keyspace: Keyspace): string {
@@ -28,7 +28,7 @@ function flagsOf(session: Described, keyspace: Keyspace): string {
   return flags === '' ? 'N' : flags;
 }
 
-/** Is the connection of this kind, as CLIENT LIST and KILL name them? */
+/** Whether the connection matches a TYPE filter of CLIENT LIST or CLIENT KILL. */
 export function isOfType(
   { subscribed }: Described,
   type: NonNullable<ClientFilter['type']>,
@@ -36,7 +36,7 @@ export function isOfType(
   return type === (subscribed.empty ? 'normal' : 'pubsub');
 }
 
-/** What the connection takes, in bytes. */
+/** Returns the memory of a connection, in bytes. */
 export function memoryOfSession(session: Described): number {
   const { connection, input, output, pushes, transaction } = session;
   const { bufferedBytes, freeBytes, argumentBytes } = input.decoder;
@@ -46,9 +46,10 @@ export function memoryOfSession(session: Described): number {
 }
 
 /**
- * Replies that wait here for a commit or the lease are what Redis has in a client's reply buffer (`rbs`, `obl`), those
- * that the kernel has not taken yet, and pushes, what it has in the list behind it (`oll`, `omem`).
- * @param argumentBytes of the request that runs or has not arrived whole.
+ * Pending replies are reported as Redis' reply buffer (`rbs`, `obl`). Pushes and output that the kernel has not
+ * accepted yet are reported as its reply list (`oll`, `omem`).
+ *
+ * @param argumentBytes the size of the running or partially received request.
  */
 export function describeSession(
   session: Described,

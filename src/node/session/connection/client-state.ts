@@ -1,6 +1,6 @@
 /**
- * What a connection is, apart from its input and output: who it is authenticated as, its name and modes, its
- * transaction. This is what commands may read and change (`SessionPort`).
+ * Holds the state of a connection other than its input and output: its user, name, modes and transaction. Commands read
+ * and change this state through `SessionPort`.
  */
 import { latin1 } from '#base/bytes.ts';
 import type { AclDenial } from '#node/acl/log.ts';
@@ -36,9 +36,9 @@ export interface ClientStateHost
   };
 }
 
-/** Of a connection that is not blocked. */
+/** The `blockedArgs` of a connection that is not blocked. */
 const NO_ARGUMENTS = new Arguments();
-/** Larger arguments are not kept beyond their command. */
+/** Larger argument buffers are not kept for reuse. */
 const KEPT_ARGUMENT_BYTES = 256;
 
 export abstract class ClientState<Host extends ClientStateHost = ClientStateHost> {
@@ -46,13 +46,13 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   readonly connection: ClientConnection;
   readonly output: Output;
   readonly transaction = new Transaction();
-  /** What is sent unasked; null before the first. */
+  /** The queue of pushes; null until the first one. */
   pushes: PushQueue | null = null;
   readonly subscribed = new Subscribed();
   inSubscribedMode = false;
-  /** It is told when what it has read changes. */
+  /** The CLIENT TRACKING state; null if tracking is off. */
   tracking: Tracking | null = null;
-  /** It is shown what runs here. */
+  /** The connection is in MONITOR mode. */
   monitoring = false;
   /** Monotonic time, milliseconds. */
   createdMs: number;
@@ -68,25 +68,25 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   /** Full name of the last command that was looked up. */
   lastCommand = 'NULL';
   lastWrite = 0;
-  /** A reply to a write that is not committed may be among what has not left; the host's note. */
+  /** Set for the host: the unsent output may contain a reply to an uncommitted write. */
   acknowledges = false;
-  /** Monotonic time at which the blocked command answers whatever it has waited for; infinite for never. */
+  /** The monotonic time at which the blocked command times out; infinite if it has no timeout. */
   blockedUntilMs = 0;
-  /** It has not answered yet, and nothing else runs. */
+  /** The command that is blocked. The connection runs nothing else until it replies. */
   blockedCommand: BlockedCommand | null = null;
-  /** What {@link blockedCommand} is, and a copy of its arguments. */
+  /** The table entry of {@link blockedCommand}, and a copy of its arguments. */
   blockedEntry: CommandEntry | null = null;
   blockedArgs = NO_ARGUMENTS;
-  /** Those of the command that blocked last: a worker's next is mostly like it. */
+  /** The argument buffer of the last blocked command, for reuse: a queue worker usually repeats the same command. */
   #spareArgs: Arguments | undefined;
-  /** The script that it called takes long, and will answer later. */
+  /** The connection's script is long-running and will reply later. */
   inLongScript = false;
-  /** The connection ends when what is written has left. */
+  /** The connection closes after its output has been sent. */
   closing = false;
   protected readonly host: Host;
   #user: User;
   #authenticated = false;
-  /** Commands need AUTH first; kept, since every command asks. */
+  /** Commands need AUTH first. Cached, because every command checks it. */
   authRequired: boolean;
 
   constructor(connection: ClientConnection, host: Host) {
@@ -100,11 +100,11 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.lastInputMs = this.createdMs;
   }
 
-  /** The connection's standing with regard to authentication has changed. */
+  /** Called when the connection's authentication state has changed. */
   protected abstract standingChanged(): void;
-  /** Closes at once: nothing more leaves. */
+  /** Closes the connection immediately and discards its output. */
   abstract abort(): void;
-  /** Closes at once, or after the reply to its own command. */
+  /** Closes the connection immediately, or after the reply if its own command is running. */
   abstract kill(): void;
 
   get protocol(): 2 | 3 {
@@ -159,7 +159,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.#judgeMode();
   }
 
-  /** Its slot is another shard's now. */
+  /** Unsubscribes from a shard channel whose slot has migrated to another shard, and notifies the client. */
   dropShardChannel(name: Uint8Array): void {
     this.unsubscribe('shard-channel', latin1(name));
     const left = this.subscribed.countFor('shard-channel');
@@ -200,20 +200,20 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.noTouch = on;
   }
 
-  /** Sends this when what it waits for is committed, beside the replies. */
+  /** Queues a push, which is sent independently of replies when its batch is committed. */
   abstract push(push: Push): void;
   /** See `Pushes.accepts`. */
   abstract acceptsPush(): boolean;
 
   answerAlways(): void {
-    // of EXEC's answer this is only a part
+    // Inside EXEC, this reply is only a part of the transaction's reply.
     if (!this.transaction.open) this.output.answerAlways();
   }
 
   orderPushes(): void {
     const { output, transaction } = this;
     const pushes = (this.pushes ??= new PushQueue());
-    // not into the middle of what EXEC answers
+    // Pushes must not appear in the middle of the reply to EXEC.
     if (!transaction.open) output.bringForward(pushes);
     output.beforePushes(pushes);
   }
@@ -240,7 +240,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     return true;
   }
 
-  /** He is authenticated as this user already; false when there is none such now. */
+  /** Adopts a user that the client has already authenticated as. Returns false if the user is missing or disabled. */
   continueAs(userName: string): boolean {
     const user = this.host.users.find(userName);
     if (user === undefined || !user.on) return false;
@@ -279,8 +279,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   }
 
   /**
-   * Users were replaced. The connection of a removed or disabled user is closed; others go on with the new
-   * rights. A connection that never authenticated has the rights of the default user, whatever it is now.
+   * Applies a new user table. The connection is closed if its user was removed or disabled, and otherwise continues
+   * with the new permissions. A connection that never authenticated gets the permissions of the current default user.
    */
   usersChanged(): void {
     const { users } = this.host;
@@ -303,7 +303,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.blockedUntilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + timeoutMs;
   }
 
-  /** The blocked command has answered, or never will. */
+  /** Clears the blocked command after it has replied or been abandoned. */
   unblocked(): void {
     this.blockedCommand = null;
     this.blockedEntry = null;
@@ -313,7 +313,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.blockedArgs = NO_ARGUMENTS;
   }
 
-  /** Makes {@link blockedArgs} a copy of these. */
+  /** Copies `args` to {@link blockedArgs}. */
   keepBlockedArgs(args: Arguments): void {
     this.blockedArgs = args.copy(this.#spareArgs);
     this.#spareArgs = undefined;
@@ -344,10 +344,10 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.transaction.unwatch(this.host.keyspace);
   }
 
-  /** @param args of the command that is checked or runs */
+  /** @param args the arguments of the command that is being checked or run. */
   abstract describe(args?: Arguments): string;
 
-  /** Notes for ACL LOG that the command with these arguments was refused. */
+  /** Records a denied command in ACL LOG. */
   logDenied(reason: AclDenial, object: string, args: Arguments, userName = this.#user.name): void {
     const { scripts } = this.host.runner;
     const context = scripts.running ? 'lua' : this.transaction.open ? 'multi' : 'toplevel';

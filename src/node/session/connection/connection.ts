@@ -1,4 +1,6 @@
-/** One accepted client connection, as its session sees it; the shell makes it. */
+/**
+ * Defines the interface through which a session uses an accepted client connection. The network layer implements it.
+ */
 export interface ClientConnection {
   /** Unique for the life of the process, rising from 1. */
   readonly id: number;
@@ -6,11 +8,14 @@ export interface ClientConnection {
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly tls: boolean;
-  /** Its file descriptor, where it has one. */
+  /** The file descriptor, if the connection has one. */
   readonly fd?: number;
-  /** Which listener it came by: redirects and CLUSTER replies name that listener's endpoints. */
+  /** The listener that accepted the connection. Redirects and CLUSTER replies use that listener's endpoints. */
   readonly listener: string;
-  /** Sends bytes[start, end), which the caller may change afterwards. At most one call a turn, for speed. */
+  /**
+   * Sends bytes[start, end), which the caller may change afterwards. For speed, call it at most once per event-loop
+   * iteration.
+   */
   send(bytes: Uint8Array, start: number, end: number): void;
   /** As {@link send}, but takes over the array's whole buffer instead of copying it. Absent if it cannot. */
   give?(bytes: Uint8Array<ArrayBuffer>): void;

@@ -1,27 +1,27 @@
 /**
- * A connection's input: what of it is held because nothing may run now, and whether the socket is read at all
- * (rule W9).
+ * Controls a connection's input: it buffers requests while no command may run, and pauses the socket for backpressure
+ * (W9).
  */
 import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#node/resp/decoder.ts';
 import type { ClientConnection } from './connection.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 
-/** With more held than this a connection that waits is read no further. */
+/** A waiting connection's socket is paused when more than this is buffered. */
 const MOST_WAITING_BYTES = 64 * 1024;
 
 export class Input {
   readonly decoder = new RequestDecoder();
-  /** Nothing of it is consumed. */
+  /** No requests are consumed. */
   stopped = false;
   readonly #connection: ClientConnection;
-  /** The socket is not read. */
+  /** The socket is paused. */
   paused = false;
 
   constructor(connection: ClientConnection) {
     this.#connection = connection;
   }
 
-  /** Consumes nothing and reads nothing. */
+  /** Stops consuming requests and pauses the socket. */
   stop(): void {
     this.stopped = true;
     this.decoder.hold();
@@ -30,7 +30,7 @@ export class Input {
     this.#connection.pause();
   }
 
-  /** Consumes nothing; the socket is read while there is little, so that it shows when the client goes. */
+  /** Stops consuming requests, but keeps reading while little is buffered, so that a disconnect is detected. */
   wait(): void {
     if (this.decoder.heldBytes > MOST_WAITING_BYTES) {
       this.stop();
@@ -41,7 +41,7 @@ export class Input {
     this.readOn();
   }
 
-  /** The socket is read. */
+  /** Resumes reading from the socket. */
   readOn(): void {
     if (!this.paused) return;
     this.paused = false;

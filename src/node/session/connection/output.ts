@@ -1,14 +1,14 @@
 /**
- * A connection's replies on their way out: where they are written, which part of them waits for what, and
- * CLIENT REPLY.
+ * Buffers a connection's replies until they may be sent, and implements CLIENT REPLY.
  *
- * What may leave at the end of this turn is written into a buffer that all connections of the host share, and
- * sent from there: a segment of it is this connection's. The first reply that has to wait for longer takes the
- * connection's replies into a buffer of its own, and later ones follow it there until that has run empty.
+ * Replies that can be sent at the end of the current event-loop iteration go into the connection's segment of a buffer
+ * shared by all connections. The first reply that must wait longer moves the connection's replies to a private buffer.
+ * Later replies follow it there until that buffer is empty.
  *
- * Invariants: a connection has replies in one of the two places, not in both; it has none in the shared buffer
- * when the host's turn is over ({@link Output.release} moves what stays); only the connection that consumes its
- * input, between {@link Output.begin} and the end of that, writes into the shared buffer.
+ * Invariants:
+ * - A connection has replies in only one of the two buffers.
+ * - It has none in the shared buffer after the iteration ends ({@link Output.release} moves the rest).
+ * - Only the connection that is consuming its input, after {@link Output.begin}, writes to the shared buffer.
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
@@ -16,33 +16,38 @@ import type { ClientConnection } from './connection.ts';
 import type { PushQueue } from '#node/session/push/push-queue.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, WithheldRanges } from './pending-replies.ts';
 
-/** With more than this in the shared buffer, a connection uses its own, so that it can write the largest reply. */
+/**
+ * If the shared buffer holds more than this, a connection uses its private buffer, so that the largest reply still
+ * fits.
+ */
 const CROWDED_BYTES = 1024 * 1024;
 /** Output larger than this is given to the connection instead of being copied. */
 const GIVEN_BYTES = 8 * 1024 * 1024;
 
 export class Output {
-  /** Where the replies of now are written: the shared buffer or the own one. */
+  /** The buffer that replies are currently written to: the shared or the private one. */
   writer: ReplyWriter;
   readonly #shared: ReplyWriter;
   #protocol: 2 | 3 = 2;
-  /** The segment of the shared buffer: [from, end), of which what is before `onceEnd` leaves at once. */
+  /**
+   * This connection's segment of the shared buffer is [from, end). The part before `onceEnd` can be sent immediately.
+   */
   #from = 0;
   #onceEnd = 0;
   #end = 0;
   #own: ReplyWriter | null = null;
-  /** Ranges of the own buffer. */
+  /** The pending ranges of the private buffer. */
   readonly #withheld = new WithheldRanges();
   #mode: ReplyMode = 'on';
   /** CLIENT REPLY SKIP: 2 while that command runs, 1 while the next one does. */
   #skip = 0;
   /** Replies are dropped: the mode is not `on`, or one is skipped. */
   #silent = false;
-  /** {@link answerAlways} */
+  /** Set by {@link answerAlways}. */
   #aloud = false;
-  /** The reply being written turns pushes on or off, or changes how they look: those that come after it wait here. */
+  /** Set if the current reply turns pushes on or off or changes their format. Later pushes wait in this queue. */
   #turning: PushQueue | null = null;
-  /** Pushes stand before that reply, and wait for this. */
+  /** The newest batch awaited by the pushes that were written before that reply. */
   #broughtUpTo = LEAVES_AT_ONCE;
 
   constructor(shared: ReplyWriter) {
@@ -69,19 +74,19 @@ export class Output {
     this.#silent = this.#mode !== 'on' || this.#skip > 0;
   }
 
-  /** What CLIENT REPLY has said of the next reply. */
+  /** The CLIENT REPLY mode of the next reply. */
   get mode(): ReplyMode {
     return this.#mode === 'on' && this.#skip > 0 ? 'skip' : this.#mode;
   }
 
-  /** The next reply is as another member's {@link mode} was. */
+  /** Restores the {@link mode} that the connection had on another member. */
   continueIn(mode: ReplyMode): void {
     this.setMode(mode);
-    // the reply to CLIENT REPLY SKIP itself was skipped there
+    // The other member has already skipped the reply to CLIENT REPLY SKIP itself.
     if (mode === 'skip') this.#skip = 1;
   }
 
-  /** Commands of this connection run now. */
+  /** Selects the buffer before this connection's commands run. */
   begin(): void {
     if (!this.#withheld.empty) return;
     const shared = this.#shared;
@@ -94,7 +99,7 @@ export class Output {
         return;
       }
     } else if (shared.length !== this.#end) {
-      // others have written since: what comes would not stand behind what is there
+      // Other connections have written since, so the segment cannot be extended.
       this.#moveToOwn(this.#from);
       return;
     }
@@ -107,7 +112,7 @@ export class Output {
     this.#aloud = true;
   }
 
-  /** Pushes that have not left do so before what the running command answers. */
+  /** Writes all queued pushes before the reply of the running command. */
   bringForward(pushes: PushQueue): void {
     pushes.after = LEAVES_AT_ONCE;
     for (let push = pushes.take(Infinity); push !== null; push = pushes.take(Infinity)) {
@@ -116,7 +121,7 @@ export class Output {
     }
   }
 
-  /** Pushes that come from now on leave after what the running command answers. */
+  /** Makes later pushes wait for the reply of the running command. */
   beforePushes(pushes: PushQueue): void {
     this.#turning = pushes;
   }
@@ -126,7 +131,9 @@ export class Output {
     return this.#turning !== null;
   }
 
-  /** What was written since `from` is one reply; it waits for `index` (see pending-replies.ts). */
+  /**
+   * Completes the reply that starts at offset `from`. It waits for the batch number `index` (see pending-replies.ts).
+   */
   finish(from: number, index: number): void {
     if (this.#turning === null) {
       this.#finish(from, index);
@@ -161,8 +168,8 @@ export class Output {
   }
 
   /**
-   * Sends the leading replies that wait for at most `index`; returns how many bytes. Nothing stays in the shared
-   * buffer.
+   * Sends the leading replies that wait for batch `index` or an earlier one, and returns the number of bytes sent.
+   * Leaves nothing in the shared buffer.
    */
   release(index: number, connection: ClientConnection): number {
     const from = this.#from;
@@ -183,7 +190,7 @@ export class Output {
     if (own === null) return 0;
     const end = this.#withheld.take(index);
     if (end <= 0) {
-      // a reply that the client did not want may have made it large
+      // A discarded reply may have enlarged the buffer.
       if (own.length === 0) own.clear();
       return 0;
     }
@@ -195,28 +202,28 @@ export class Output {
     return end;
   }
 
-  /** Nothing is here that has not left. */
+  /** All replies have been sent. */
   get empty(): boolean {
     return this.#from === this.#end && this.#withheld.empty;
   }
 
-  /** Replies that wait for no more than `index` are held back all the same (durability async, `LossBound`). */
+  /** Whether replies that wait for at most batch `index` are still held back (async durability; see `LossBound`). */
   holdsBack(index: number): boolean {
     return this.#withheld.isDue(index);
   }
 
-  /** Something here does not leave at once. */
+  /** Some reply waits for a commit or for the lease. */
   get withholding(): boolean {
     return this.#onceEnd < this.#end || !this.#withheld.empty;
   }
 
-  /** The highest index that something here waits for; {@link LEAVES_AT_ONCE} when it waits for nothing. */
+  /** The newest batch that a reply waits for; {@link LEAVES_AT_ONCE} if none waits. */
   get lastIndex(): number {
     if (this.#onceEnd < this.#end) return WAITS_FOR_LEASE;
     return this.#withheld.lastIndex;
   }
 
-  /** Bytes here that have not left. */
+  /** The number of unsent bytes. */
   get bytes(): number {
     const { writer } = this;
     return writer === this.#shared ? this.#end - this.#from : writer.length;
@@ -228,7 +235,7 @@ export class Output {
     return writer === this.#shared ? writer.length - this.#from : writer.length;
   }
 
-  /** Bytes of the buffer that this connection has for itself. */
+  /** The size of the private buffer, in bytes. */
   get capacity(): number {
     return this.#own?.bytes.length ?? 0;
   }
@@ -253,12 +260,12 @@ export class Output {
     this.#silent = this.#mode !== 'on' || this.#skip > 0;
   }
 
-  /** Moves the segment of the shared buffer from `start` on into the own buffer, which is empty. */
+  /** Moves the shared segment, from `start` on, to the private buffer, which must be empty. */
   #moveToOwn(start: number): void {
     const shared = this.#shared;
     const own = (this.#own ??= new ReplyWriter());
     own.protocol = this.#protocol;
-    // the limit may have been lowered since the shared buffer was written
+    // The limit may have been lowered since the shared buffer was written.
     own.mostBytes = Math.max(shared.mostBytes, shared.length);
     own.raw(shared.bytes, start, this.#end);
     if (this.#onceEnd > start) this.#withheld.add(this.#onceEnd - start, LEAVES_AT_ONCE);

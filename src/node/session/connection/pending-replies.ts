@@ -1,36 +1,35 @@
 /**
- * Which parts of a connection's output may leave when (rules W1 to W3).
+ * Tracks which batch each part of a connection's output waits for (W1 to W3).
  *
- * The output is a run of ranges in the order of their commands; each range waits for an index. A range can
- * leave only after all before it, so an index lower than an earlier one is as good as that one: the indices
- * kept here never fall, and neighbours with the same index are one range. That keeps the queue as short as
- * the number of open log entries, not of commands.
+ * The output is a sequence of ranges in command order, each with a batch number. A range is sent only after all earlier
+ * ranges, so the stored numbers never decrease, and adjacent ranges with the same number are merged. The queue length
+ * is therefore bounded by the number of uncommitted batches, not by the number of commands.
  */
 
-/** The index of a reply that leaves at once: its command was refused before the keyspace was read. */
+/** The batch number of a reply that is sent immediately, because its command did not read the keyspace. */
 export const LEAVES_AT_ONCE = -1;
-/** The index of a reply that depends on no uncommitted write, but on the lease being checked. */
+/** The batch number of a reply that depends on no uncommitted write and waits only for the lease check. */
 export const WAITS_FOR_LEASE = 0;
 
-/** Ranges that have left are cut off the arrays when there are so many. */
+/** The arrays are compacted when more than this many ranges have been sent. */
 const MOST_PASSED = 64;
 
 export class WithheldRanges {
   /**
-   * Pairs (end offset, index) from #first on, below #count. The arrays are not cut when they run empty: they
-   * would be allocated anew with the next reply.
+   * Parallel arrays of end offsets and batch numbers, valid in [#first, #count). They are not truncated when the queue
+   * empties, because the next reply would allocate them again.
    */
   readonly #ends: number[] = [];
   readonly #indices: number[] = [];
   #first = 0;
   #count = 0;
 
-  /** Some range waits for at most `index`, and has not left. */
+  /** Whether an unsent range waits for batch `index` or an earlier one. */
   isDue(index: number): boolean {
     return this.#first < this.#count && this.#indices[this.#first] <= index;
   }
 
-  /** The index that the last range waits for; {@link LEAVES_AT_ONCE} when there is none. */
+  /** The batch that the last range waits for; {@link LEAVES_AT_ONCE} if there is no range. */
   get lastIndex(): number {
     return this.#first === this.#count ? LEAVES_AT_ONCE : this.#indices[this.#count - 1];
   }
@@ -39,7 +38,7 @@ export class WithheldRanges {
     return this.#first === this.#count;
   }
 
-  /** The output up to `end` now exists; its last range waits for `index`. */
+  /** Appends a range that ends at offset `end` and waits for batch `index`. */
   add(end: number, index: number): void {
     const last = this.#count - 1;
     if (last >= this.#first && index <= this.#indices[last]) {
@@ -50,7 +49,10 @@ export class WithheldRanges {
     this.#indices[this.#count++] = index;
   }
 
-  /** Takes the ranges that wait for at most `index`; returns where the last of them ends, or -1 when there is none. */
+  /**
+   * Removes the ranges that wait for at most batch `index`. Returns the end offset of the last one, or -1 if there is
+   * none.
+   */
   take(index: number): number {
     let end = -1;
     const count = this.#count;
@@ -62,7 +64,7 @@ export class WithheldRanges {
     return end;
   }
 
-  /** All ends move down by `bytes`, which have been cut off the front of the output. */
+  /** Adjusts the offsets after `bytes` bytes were removed from the front of the output. */
   shift(bytes: number): void {
     for (let i = this.#first; i < this.#count; i++) this.#ends[i] -= bytes;
   }

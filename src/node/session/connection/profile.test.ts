@@ -1,4 +1,4 @@
-/** A session that ends here and goes on at another member. */
+/** Tests moving a session to another member, as a replica does when it proxies a client to the primary. */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import { continueAs, profileOf } from './profile.ts';
@@ -10,7 +10,7 @@ function plainHost(): TestHost {
   return host;
 }
 
-test('what the primary is to run, and all that was sent behind it, is given over once and in order', () => {
+test('a command for the primary and all later input are forwarded once and in order', () => {
   const host = plainHost();
   host.leading = { kind: 'park' };
   const client = host.connect();
@@ -19,7 +19,7 @@ test('what the primary is to run, and all that was sent behind it, is given over
   expect(client.connection.take()).toBe('$1\r\na\r\n');
   expect(client.connection.paused).toBe(true);
   client.raw(utf8('k\r\n'));
-  // asked again, and still not to run here
+  // The retry parks the command again.
   client.session.resume();
   expect(latin1(client.session.leave())).toBe(
     `${latin1(request('SET', 'k', 'v w'))}${behind}k\r\n`,
@@ -29,7 +29,7 @@ test('what the primary is to run, and all that was sent behind it, is given over
   expect(client.connection.take()).toBe('');
 });
 
-test('who said that this was all is answered what is held before his connection closes', () => {
+test('a client that half-closes gets the replies to its buffered commands before the connection closes', () => {
   const host = plainHost();
   host.leading = { kind: 'park' };
   const client = host.connect();
@@ -42,7 +42,7 @@ test('who said that this was all is answered what is held before his connection 
   expect(client.connection.state).toBe('closed');
 });
 
-test('a session goes on as the one of a profile, unless its user is no more', () => {
+test('a session continues from a profile unless its user no longer exists', () => {
   const host = plainHost();
   const former = host.connect();
   for (const line of ['HELLO 3 SETNAME till', 'CLIENT NO-TOUCH on', 'CLIENT SETINFO lib-name x']) {

@@ -1,12 +1,13 @@
 /**
- * What the member that serves a client from now on must know of him: all that his commands have set at the member
- * that he came by. He has no transaction, subscription or cache there: such a connection never changes its member.
+ * Captures and restores the connection state (user, protocol, name, modes) that a replica sends to the primary when it
+ * proxies a client. It has no transaction, subscription or tracking state, because a connection with such state never
+ * changes its member.
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import type { Session } from '#node/session/session.ts';
 
 export interface ClientProfile {
-  /** Whom he has authenticated as; null: nobody, so that he has the rights of the default user. */
+  /** The authenticated user; null if the client has not authenticated and has the default user's permissions. */
   readonly user: string | null;
   readonly protocol: 2 | 3;
   readonly database: number;
@@ -38,8 +39,8 @@ export function profileOf(session: Session, nowMs: number): ClientProfile {
 }
 
 /**
- * Makes a new session go on as the one of this profile; false when his user is no more. What a newer or older member
- * leaves out stays as it is.
+ * Applies a profile to a new session. Returns false if its user no longer exists. Fields that a member of another
+ * version omits keep their defaults.
  */
 export function continueAs(session: Session, profile: unknown): boolean {
   const known = (profile ?? {}) as Partial<ClientProfile>;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 
-/** A host whose commits are made by hand, and a client that caches. */
+/** Creates a host with manual commits, a tracking client and a writer. */
 function start(): { host: TestHost; reader: TestClient; writer: TestClient } {
   const host = new TestHost();
   host.durable = true;
@@ -15,7 +15,7 @@ const outdated = (key: string): string =>
   `>2\r\n$10\r\ninvalidate\r\n*1\r\n$${key.length}\r\n${key}\r\n`;
 const EVERYTHING = '>2\r\n$10\r\ninvalidate\r\n_\r\n';
 
-test('W10: that a key has changed is told when the change is committed', () => {
+test('W10: an invalidation is sent when the change is committed', () => {
   const { host, reader, writer } = start();
   reader.send('GET', 'k');
   host.commit();
@@ -26,10 +26,10 @@ test('W10: that a key has changed is told when the change is committed', () => {
   expect(reader.connection.take()).toBe(outdated('k'));
 });
 
-test('an old value never comes after the news that it is outdated', () => {
+test('an old value never arrives after its invalidation', () => {
   const { host, reader, writer } = start();
   writer.send('SET', 'k', 'old');
-  // the reply to the read waits for both writes
+  // The reply to the read waits for both writes.
   reader.send('SET', 'other', 'x');
   reader.send('GET', 'k');
   writer.send('SET', 'k', 'new');
@@ -37,7 +37,7 @@ test('an old value never comes after the news that it is outdated', () => {
   expect(reader.connection.take()).toBe(`+OK\r\n$3\r\nold\r\n${outdated('k')}`);
 });
 
-test('a key that a replica is told to change, expires or is flushed is told as well', () => {
+test('expiry and FLUSHALL also send invalidations', () => {
   const { host, reader, writer } = start();
   host.durable = false;
   const { keyspace } = host;
@@ -54,7 +54,7 @@ test('a key that a replica is told to change, expires or is flushed is told as w
   expect(reader.connection.take()).toBe(EVERYTHING);
 });
 
-test('beyond tracking-table-max-keys some key is told as if it had changed, after its value', () => {
+test('above tracking-table-max-keys, a key is evicted with an invalidation that follows its value', () => {
   const { host, reader } = start();
   host.durable = false;
   host.caches.keys.limit = 2;
@@ -69,7 +69,7 @@ test('beyond tracking-table-max-keys some key is told as if it had changed, afte
   expect(host.caches.keys.size).toBe(1);
 });
 
-test('W6: caches forget everything at once, whatever waits; what is read later is remembered', () => {
+test('W6: a full invalidation is sent without waiting for a commit, and later reads are tracked', () => {
   const { host, reader, writer } = start();
   reader.send('GET', 'k');
   host.commit();
@@ -87,7 +87,7 @@ test('W6: caches forget everything at once, whatever waits; what is read later i
   expect(reader.connection.take()).toBe(outdated('k'));
 });
 
-test('W6: keys that were changed before a step-down are not told to those who follow prefixes', () => {
+test('W6: keys changed before a step-down are not reported to BCAST clients', () => {
   const { host, reader, writer } = start();
   reader.send('CLIENT', 'TRACKING', 'OFF');
   reader.send('CLIENT', 'TRACKING', 'ON', 'BCAST');
@@ -100,7 +100,7 @@ test('W6: keys that were changed before a step-down are not told to those who fo
   expect(reader.connection.take()).toBe('');
 });
 
-test('who cannot be told to forget is closed, with the one who was to be told in his place', () => {
+test('a tracking client is closed if its REDIRECT target cannot receive a full invalidation', () => {
   const { host, reader, writer } = start();
   const told = host.connect();
   told.send('HELLO', 3);
