@@ -56,7 +56,7 @@ export function parseAccessString(
     } else if (isAboutPasswords(lower)) {
       return failed(token, 'passwords are not set by an access string');
     } else if (lower === 'sanitize-payload' || lower === 'skip-sanitize-payload') {
-      // // RESTORE payloads are always sanitized.
+      // RESTORE payloads are always sanitized.
       if (lower === 'skip-sanitize-payload') return failed(token, 'payloads are always sanitized');
     } else if (token.startsWith('(')) {
       const close = tokens.findIndex((t, index) => index >= at && t.endsWith(')'));
