@@ -222,5 +222,7 @@ test('a kubeconfig that is not there, or has no such context, is said in words',
   const none = await failure(kube.run(status, [], { kubeconfig: `${kube.folder}/none` }));
   expect(none.message).toMatch(/^there is no kubeconfig: .*\/none does not exist/);
   const other = await failure(kube.run(status, [], { context: 'prod' }));
-  expect(other.message).toBe('the kubeconfig has no context prod; it has: loaded-context');
+  expect(other.message).toBe(
+    'the kubeconfig has no context prod; available contexts: loaded-context',
+  );
 });

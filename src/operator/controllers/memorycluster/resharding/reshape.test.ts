@@ -101,7 +101,7 @@ test('an added replica is created, catches up and is promoted, and then a log me
   expect(condition(first.status, 'QuorumHealthy')?.reason).toBe('AllVotersHealthy');
   expect(condition(first.status, 'Reconciling')).toMatchObject({
     reason: 'ChangingMembers',
-    message: 'shop-0001-l01 stays until shop-0001-003 can take its place',
+    message: 'shop-0001-l01 stays until shop-0001-003 can replace it',
   });
   expect(first.status.phase).toBe('updating');
   expect(first.status.shards[0].state).toBe('available');

@@ -407,7 +407,7 @@ test('resharding waits for members whose version cannot migrate slots, and names
     expect(condition(status, 'Accepted')).toMatchObject({
       status: 'False',
       reason: 'ShardsWait',
-      message: 'numShards stays 2: shop-0001-001 runs version 0.1.0, which cannot move slots',
+      message: 'numShards stays 2: shop-0001-001 runs version 0.1.0, which cannot migrate slots',
     });
     expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
   }

@@ -49,8 +49,8 @@ test('claims of a deleted cluster block a new one, and the message names both fi
     reason: 'ForeignVolume',
     message:
       'the claims shop-0001-001-1, shop-0001-002-1, shop-0001-l01-1 hold the data of the cluster ' +
-      `${CLUSTER_ID}: set storage.adoptClusterId to ${CLUSTER_ID} to go on with it, or delete the claims ` +
-      'to begin empty',
+      `${CLUSTER_ID}: set storage.adoptClusterId to ${CLUSTER_ID} to adopt it, or delete the claims ` +
+      'to start empty',
   });
   const actions = inShort(plan(madeAgain({ storage: { size: '1Mi' } }), NOW));
   expect(actions.filter((line) => /make-ca|Claim|StatefulSet/.test(line))).toEqual([]);
@@ -123,12 +123,12 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
   [
     'no majority of the voters',
     { '001': leaderless, '002': empty, l01: empty },
-    'shard 0001 has only 1 of 3 volumes of its voters, which is no majority',
+    'shard 0001 has the volumes of only 1 of 3 voters, which is not a majority',
   ],
   [
     'only empty volumes',
     { '001': empty, '002': empty, l01: empty },
-    `no volume of shard 0001 holds anything of the cluster ${CLUSTER_ID}`,
+    `no volume of shard 0001 holds data of the cluster ${CLUSTER_ID}`,
   ],
   [
     'volumes of different shards',
@@ -137,7 +137,7 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
         record: { clusterId: CLUSTER_ID, shard: '0002', createdAt: NOW, voters: [], slots: [] },
       },
     },
-    'the volumes of shop-0001-001 and shop-0001-002 are of different shards',
+    'the volumes of shop-0001-001 and shop-0001-002 belong to different shards',
   ],
   [
     'a member too old to report its record',

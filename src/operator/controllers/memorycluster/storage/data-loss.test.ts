@@ -39,8 +39,8 @@ const ALL = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
 test('conditions and Events report the data loss and the fix, and no member is changed', () => {
   const { status, events, ...rest } = plan(withEmptyDisks(...ALL), NOW);
   const message =
-    'every member of shard 0001 has an empty disk: what the shard held is lost, unless its volumes can be brought ' +
-    'back. Nothing is formed in its place. To begin it empty, set suspend to true, delete the ConfigMap ' +
+    'every member of shard 0001 has an empty disk: its data is lost unless its volumes can be ' +
+    'restored. The shard is not recreated automatically. To start it empty, set suspend to true, delete the ConfigMap ' +
     'shop-0001-identity, and set suspend to false';
   const shown = status.conditions.filter(({ reason }) => reason === 'DataLost');
   expect(shown.map(({ type, status, message }) => [type, status, message])).toEqual([
