@@ -11,7 +11,9 @@ test('LEB128 integers round-trip across buffer growth', () => {
     for (const number of numbers) expect(reader.leb128()).toBe(number);
   }
   expect(reader.left).toBe(0);
-  expect(() => new ByteReader(new Uint8Array(9).fill(0x80)).leb128()).toThrow('a number too long');
+  expect(() => new ByteReader(new Uint8Array(9).fill(0x80)).leb128()).toThrow(
+    'LEB128 integer is too long',
+  );
 });
 
 test('a length-prefixed block of any length round-trips', () => {

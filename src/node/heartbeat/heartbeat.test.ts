@@ -115,7 +115,7 @@ test('a follower keeps acknowledging a recently busy leader until the core of th
   expect(leader.pulse.beat(15_999)?.busy).toBe(true);
   expect(leader.pulse.beat(16_000)?.busy).toBe(false);
   command.tick(12_000, 1000);
-  if (during === null) throw new Error('it leads');
+  if (during === null) throw new Error('expected a heartbeat from the leader');
   expect(pulse.answers(during, 12_000)).toBe(true);
   expect(pulse.answers({ ...during, busy: false }, 12_000)).toBe(false);
 });
@@ -135,7 +135,7 @@ test('a leader records for each member the latest acknowledged heartbeat of the 
   command.publish(7, 'leads');
   const first = pulse.beat(1000);
   const second = pulse.beat(1050);
-  if (first === null || second === null) throw new Error('it leads');
+  if (first === null || second === null) throw new Error('expected a heartbeat from the leader');
   expect(command.answeredSentMs(OTHER, 7)).toBe(0);
   expect(pulse.answered(slot, second)).toBe(true);
   expect(pulse.answered(slot, first)).toBe(true);

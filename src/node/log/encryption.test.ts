@@ -268,7 +268,7 @@ test('batches in a read window can be decrypted in any order', async () => {
   const places = [FIRST_BATCH, FIRST_BATCH + BATCH_ALIGNMENT, FIRST_BATCH + 2 * BATCH_ALIGNMENT];
   for (const i of [0, 2, 0, 1, 2, 2, 0, 2, 1, 1, 0]) {
     const header = reader.header(places[i]);
-    if (header === null) throw new Error('there is a batch');
+    if (header === null) throw new Error('expected a batch header');
     expect(reader.firstBadRecord(places[i], header)).toBe(-1);
   }
 });

@@ -90,7 +90,7 @@ test('an invalid key file changes nothing and is reported once', () => {
   const changed = LINE_A.replace('0a', '0c');
   for (const [content, reason] of [
     ['', 'no key'],
-    [`${LINE_B}\n${changed}`, 'another key than before under the id key-a'],
+    [`${LINE_B}\n${changed}`, 'key key-a in the key file has changed'],
   ]) {
     fs.writeFileSync(file, content);
     keys.poll();

@@ -43,7 +43,7 @@ test('an acknowledged thread heartbeat counts for the lease and as contact, from
     a.pass(10);
     a.raft.pulseAcked('b', sentMs, a.nowMs);
   }
-  expect(a.raft.role, 'the same answer told again is no contact').toBe('follower');
+  expect(a.raft.role, 'a repeated acknowledgment is not a new contact').toBe('follower');
 });
 
 test('an acknowledgment is ignored if it predates the term, is in the future or is from a non-voter', () => {
@@ -62,7 +62,7 @@ test('an acknowledgment is ignored if it predates the term, is in the future or 
   expect(a.raft.leaseValid(a.nowMs)).toBe(true);
   const b = new Solo();
   b.raft.pulseAcked('b', b.nowMs, b.nowMs);
-  expect(b.raft.leaseValid(b.nowMs), 'it does not lead').toBe(false);
+  expect(b.raft.leaseValid(b.nowMs), 'it is not the leader').toBe(false);
 });
 
 test('a thread heartbeat acknowledged by a removed member is ignored', () => {
@@ -179,7 +179,7 @@ test('a leader tracks the free disk space of a majority of the voters from their
   const a = new Solo('abc', { learners: 'd', options: { freeBytes: () => 500.5 } });
   expect(a.raft.majorityFreeBytes(), 'on its own').toBe(500);
   a.lead();
-  expect(a.raft.majorityFreeBytes(), 'who said nothing has room').toBe(Infinity);
+  expect(a.raft.majorityFreeBytes(), 'unreported space counts as unlimited').toBe(Infinity);
   a.hear('heartbeat-reply', 'd', { sentMs: a.nowMs, freeBytes: 50 });
   a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs, freeBytes: 100 });
   expect(a.raft.majorityFreeBytes()).toBe(500);
@@ -214,8 +214,10 @@ test('the core sends few heartbeats while thread heartbeats are acknowledged and
   };
   // Two followers, plus one heartbeat that was already due.
   expect(heartbeats(10 * TIMEOUT_MS, 'bc')).toBeLessThanOrEqual(2 * 11);
-  expect(heartbeats(TIMEOUT_MS, 'b'), 'the core asks who is silent').toBeGreaterThanOrEqual(2 * 3);
+  expect(heartbeats(TIMEOUT_MS, 'b'), 'the core probes a silent follower').toBeGreaterThanOrEqual(
+    2 * 3,
+  );
   heartbeats(TIMEOUT_MS, 'bc');
   a.raft.propose(2, new Uint8Array(1), a.nowMs);
-  expect(heartbeats(TIMEOUT_MS, 'bc'), 'an entry is on its way').toBeGreaterThanOrEqual(2 * 3);
+  expect(heartbeats(TIMEOUT_MS, 'bc'), 'an entry is in flight').toBeGreaterThanOrEqual(2 * 3);
 });

@@ -50,14 +50,14 @@ test('an inconsistent recovered log violates an invariant', () => {
   };
   const terms = [{ from: 4, term: 2 }];
   const late = { firstIndex: 4, lastIndex: 4, termBefore: 2, terms };
-  start(() => ({ ...late, snapshot: null }), 'whose head was dropped has a snapshot');
-  start(() => late, 'no entry is missing');
-  start(() => ({ ...late, terms: [{ from: 4, term: 1 }] }), 'term runs ascend');
-  start(() => ({ lastIndex: 1 }), 'the log goes on');
-  start(() => ({ snapshot: metaOf(3, 1) }), 'the log goes on');
-  start(() => ({ hardState: { term: 0, vote: '', commit: 0 } }), 'not newer than the term');
-  start(() => ({ termBefore: 1 }), 'nothing comes before entry 1');
-  start(() => ({ snapshot: { ...metaOf(2, 1), configIndex: 3 } }), 'covers its membership');
+  start(() => ({ ...late, snapshot: null }), 'a compacted log must have a snapshot');
+  start(() => late, 'no gap between the snapshot and the log');
+  start(() => ({ ...late, terms: [{ from: 4, term: 1 }] }), 'term runs must ascend');
+  start(() => ({ lastIndex: 1 }), 'the log must continue from its snapshot');
+  start(() => ({ snapshot: metaOf(3, 1) }), 'the log must continue from its snapshot');
+  start(() => ({ hardState: { term: 0, vote: '', commit: 0 } }), 'must not exceed the stored term');
+  start(() => ({ termBefore: 1 }), 'the term before entry 1 must be 0');
+  start(() => ({ snapshot: { ...metaOf(2, 1), configIndex: 3 } }), 'config index of a snapshot');
   const config = { index: 1, term: 1, kind: ENTRY_CONFIG, payload: new Uint8Array(0) };
   start(() => ({ configEntries: [config] }), 'agree on the membership');
 });
@@ -84,7 +84,7 @@ test('§5.3 a follower that needs compacted entries is offered the newest snapsh
   expect(first).toMatchObject([{ to: 'c', meta: { index: 5, term: 1 } }]);
   expect(a.raft.progress()[1]).toMatchObject({ id: 'c', offeredIndex: 5, caughtUp: false });
   a.hear('heartbeat-reply', 'c', { sentMs: first[0].sentMs });
-  expect(a.take('offer'), 'that was the offer’s own answer').toEqual([]);
+  expect(a.take('offer'), 'this was the reply to the offer itself').toEqual([]);
   a.snapshot(8, 6);
   a.pass(10);
   a.hear('heartbeat-reply', 'c', { sentMs: a.nowMs });
@@ -127,7 +127,7 @@ test('a replicating follower is offered a snapshot when the leader compacts entr
   expect(a.take('offer')).toMatchObject([{ to: 'c', meta: { index: 10 } }]);
   expect(a.raft.progress()[1].bytesInFlight).toBe(0);
   refuse(a, 8, 2);
-  expect(a.take('offer'), 'an old refusal changes nothing').toEqual([]);
+  expect(a.take('offer'), 'a stale rejection changes nothing').toEqual([]);
   expect(a.raft.progress()[1].offeredIndex).toBe(10);
 });
 
@@ -213,7 +213,7 @@ test('§5.3 the log restarts after an installed snapshot, and the leader is noti
   a.hear('append', 'b', { ...NOTHING, prevIndex: 6, prevTerm: 3, commit: 7, entries: [next] });
   expect(a.committed).toEqual([next]);
   a.syncOne();
-  expect(raft.durableIndex, 'entries of the old log count no more').toBe(0);
+  expect(raft.durableIndex, 'entries of the old log no longer count').toBe(0);
   a.sync();
   expect([raft.durableIndex, a.disk.base, a.disk.lastIndex]).toEqual([7, { index: 6, term: 3 }, 7]);
   const replies = a.take('append-reply').filter(({ to }) => to === 'b');
@@ -288,17 +288,17 @@ test('compacted entries are assumed to match the log of any leader', () => {
   const b = new Solo('abc', { log: [2, 2, 2], snapshot: metaOf(3, 2) });
   b.raft.compact(3);
   b.hear('append', 'b', { ...NOTHING, term: 3, prevIndex: 5, prevTerm: 1 });
-  expect(b.take('append-reply'), 'they agree there, whatever is asked for').toMatchObject([
+  expect(b.take('append-reply'), 'the logs always match at the snapshot index').toMatchObject([
     { accepted: false, hintIndex: 3, hintTerm: 2 },
   ]);
 });
 
 test('compaction drops only entries that are in a local snapshot, applied and durable', () => {
   const a = new Solo('abc', { log: [1, 1] });
-  expect(() => a.raft.compact(1)).toThrow('only what a snapshot has');
+  expect(() => a.raft.compact(1)).toThrow('must be covered by a snapshot');
   a.disk.publish(metaOf(1, 1));
   a.restart();
-  expect(() => a.raft.compact(2)).toThrow('only what a snapshot has');
+  expect(() => a.raft.compact(2)).toThrow('must be covered by a snapshot');
   const entries = [entry(3, 1), entry(4, 1)];
   a.hear('append', 'b', { ...NOTHING, term: 1, prevIndex: 2, prevTerm: 1, commit: 4, entries });
   a.raft.snapshotTaken(metaOf(4, 1));
@@ -309,7 +309,7 @@ test('compaction drops only entries that are in a local snapshot, applied and du
   a.raft.compact(4);
   a.raft.compact(2);
   expect([a.raft.firstIndex, a.raft.termAt(4)]).toEqual([5, 1]);
-  expect(() => a.raft.snapshotTaken(metaOf(6, 1))).toThrow('covers what is committed');
+  expect(() => a.raft.snapshotTaken(metaOf(6, 1))).toThrow('must cover only committed entries');
 });
 
 test('the membership at an index is that of the newest config entry up to it, committed or not', () => {
@@ -322,5 +322,5 @@ test('the membership at an index is that of the newest config entry up to it, co
   a.sync();
   a.ack('b');
   expect(a.raft.commitIndex).toBe(4);
-  expect(() => a.raft.membershipAt(3)).toThrow('is known');
+  expect(() => a.raft.membershipAt(3)).toThrow('must still be known');
 });

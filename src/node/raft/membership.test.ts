@@ -108,7 +108,7 @@ test('§4.2.1 a learner receives the log, does not count toward commits, and can
   a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
   a.pass(60);
   a.hear('heartbeat-reply', 'b', { sentMs: a.nowMs });
-  expect(change(a, 'promote', 'd'), 'it is out of touch').toEqual({ refused: 'NotCaughtUp' });
+  expect(change(a, 'promote', 'd'), 'd is unreachable').toEqual({ refused: 'NotCaughtUp' });
   a.hear('heartbeat-reply', 'd', { sentMs: a.nowMs });
   expect(change(a, 'promote', 'd')).toHaveProperty('index');
   expect(a.raft.progress().find(({ id }) => id === 'd')?.learner).toBe(false);

@@ -178,7 +178,7 @@ test('a fully compacted log keeps the last term and uses it in comparisons', () 
   log.compact(2);
   expect([log.firstIndex, log.lastIndex, log.termAt(4), log.lastTerm]).toEqual([5, 4, 5, 5]);
   expect([log.lastAtOrBelowTerm(9, 5), log.lastAtOrBelowTerm(9, 4)]).toEqual([4, 3]);
-  expect(log.lastAtOrBelowTerm(2, 1), 'nothing is known of it').toBe(2);
+  expect(log.lastAtOrBelowTerm(2, 1), 'compacted terms are unknown').toBe(2);
   expect([log.isUpToDate(4, 5), log.isUpToDate(3, 5), log.isUpToDate(9, 4)]).toEqual([
     true,
     false,
@@ -187,16 +187,16 @@ test('a fully compacted log keeps the last term and uses it in comparisons', () 
   log.append(entry(5, 5));
   log.append(entry(6, 7));
   expect([log.termAt(5), log.termAt(6)]).toEqual([5, 7]);
-  expect(() => log.termAt(3)).toThrow('the log has that index');
+  expect(() => log.termAt(3)).toThrow('must be within the log');
 });
 
 test('a committed entry cannot be truncated', () => {
   const { log } = emptyLog();
   log.append(entry(1, 1));
   log.commitTo(1);
-  expect(() => log.truncate(1)).toThrow('never dropped');
-  expect(() => log.restart(1, 1)).toThrow('never dropped');
-  expect(() => log.compact(1)).toThrow('only what was handed out');
+  expect(() => log.truncate(1)).toThrow('must never be dropped');
+  expect(() => log.restart(1, 1)).toThrow('must never be dropped');
+  expect(() => log.compact(1)).toThrow('only delivered entries');
 });
 
 test('a tally returns the value that a majority has reached', () => {

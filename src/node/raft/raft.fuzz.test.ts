@@ -53,12 +53,12 @@ function expectRecovered(cluster: Cluster): void {
   if (leader === null || leader.raft === null) return;
   const { raft } = leader;
   const { term } = raft;
-  expect(raft.leaseValid(leader.localMs()), 'a leader in calm has a lease').toBe(true);
+  expect(raft.leaseValid(leader.localMs()), 'without faults the leader has a lease').toBe(true);
   const index = cluster.call(leader, (raft, nowMs) => raft.propose(2, utf8('last'), nowMs));
-  expect(index, 'a leader in calm accepts proposals').toBe(raft.lastIndex);
+  expect(index, 'without faults the leader accepts proposals').toBe(raft.lastIndex);
   cluster.schedule.run(1500);
   cluster.checker.logs();
-  expect([raft.role, raft.term], 'nobody disturbs a leader in calm').toEqual(['leader', term]);
+  expect([raft.role, raft.term], 'without faults the leader is stable').toEqual(['leader', term]);
   const { voters, learners } = raft.membership;
   for (const { id, raft: other } of cluster.members) {
     if (!voters.includes(id) && !learners.includes(id)) continue;

@@ -117,7 +117,7 @@ test('§3.5 a follower truncates only conflicting entries, and acknowledges entr
   expect(a.take('append-reply')).toMatchObject([{ accepted: true, index: 4 }]);
   expect(a.disk.entries.map(({ term }) => term)).toEqual([1, 1, 3, 3]);
   a.hear('append', 'b', append({ prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)] }));
-  expect(a.raft.lastIndex, 'an older append cuts nothing').toBe(4);
+  expect(a.raft.lastIndex, 'an older append truncates nothing').toBe(4);
 });
 
 test('§3.5 a follower commits no further than the append proves that the logs match', () => {
@@ -135,7 +135,7 @@ test('§3.5 a leader finds where the log of a follower matches in one round trip
   a.hear('append-reply', 'b', { ...refusal, index: 9, hintIndex: 8, hintTerm: 3 });
   expect(a.take('append')).toMatchObject([{ to: 'b', prevIndex: 3, prevTerm: 1 }]);
   a.hear('append-reply', 'b', { ...refusal, index: 9, hintIndex: 1, hintTerm: 1 });
-  expect(a.take('append'), 'an overtaken refusal moves nothing').toEqual([]);
+  expect(a.take('append'), 'a stale rejection changes nothing').toEqual([]);
   a.ack('b', 3);
   const sent = a.take('append').flatMap(({ entries }) => entries);
   expect(sent.map(({ term }) => term)).toEqual([4, 4, 5, 5, 6, 6, 7]);
@@ -331,7 +331,7 @@ test('entries that reached the disk without their hard state raise the term', ()
   a.disk.hardState = { term: 2, vote: 'b', commit: 9 };
   a.restart();
   expect(a.raft.term).toBe(3);
-  expect(a.raft.commitIndex, 'a commit hint is no more than the log').toBe(2);
+  expect(a.raft.commitIndex, 'the commit hint is capped at the last index').toBe(2);
   a.sync();
   expect(a.disk.hardState).toMatchObject({ term: 3, vote: '' });
 });
@@ -386,10 +386,10 @@ test('a follower that serves reads is sent the commit index immediately, unless 
   expect(told()).toEqual([]);
   write();
   a.propose();
-  expect(told(), 'the new entry has said it').toEqual([]);
+  expect(told(), 'the new append carried the commit index').toEqual([]);
   a.pass(100);
   write();
-  expect(told(), 'nobody reads there any more').toEqual([]);
+  expect(told(), 'the follower no longer serves reads').toEqual([]);
 });
 
 test('a follower whose disk was rolled back rejects a heartbeat that names an entry it had acknowledged', () => {

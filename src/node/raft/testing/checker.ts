@@ -60,12 +60,12 @@ export class Checker {
   published(member: WatchedWhole, meta: SnapshotMeta, made: boolean): void {
     const { index, term, configIndex } = meta;
     const covers = this.#rules.committed[index - 1] === term;
-    rule(covers, 'R13 a snapshot covers what is committed', () => meta);
+    rule(covers, 'R13 a snapshot covers only committed entries', () => meta);
     const learnt = this.#seen.get(member.id)?.commits.find((it) => it.index >= index)?.term ?? 0;
     const known = !made || member.disk.hardState.term >= learnt;
-    rule(known, 'R13 the term of a commit is on disk before a file is named', () => meta);
+    rule(known, 'R13 the term of a commit is on disk before a snapshot is published', () => meta);
     const config = this.#committedConfig(index);
-    rule(configIndex === (config?.index ?? 0), 'R13 a snapshot says its membership', () => meta);
+    rule(configIndex === (config?.index ?? 0), 'R13 a snapshot records its membership', () => meta);
     this.#membership(config, meta.membership);
   }
 
@@ -73,9 +73,9 @@ export class Checker {
   installed(member: WatchedWhole, raft: Raft, meta: SnapshotMeta): void {
     const seen = this.#look(member, raft);
     const { index, term } = meta;
-    rule(index > seen.handedOut, 'R13 no state machine goes back', () => meta);
+    rule(index > seen.handedOut, 'R13 the applied index never decreases', () => meta);
     const there = raft.commitIndex === index && raft.termAt(index) === term;
-    rule(there, 'R13 a log goes on from its snapshot', () => meta);
+    rule(there, 'R13 a log continues from its snapshot', () => meta);
     seen.handedOut = index;
   }
 
@@ -94,7 +94,7 @@ export class Checker {
       const known = member.disk.hardState.term >= raft.term;
       rule(
         known,
-        'R13 the term of an offer is on disk before a file is fetched',
+        'R13 the term of an offer is on disk before a snapshot is fetched',
         () => ready.fetch,
       );
     }
@@ -102,12 +102,16 @@ export class Checker {
       const { index, term } = entry;
       rule(
         index === seen.handedOut + 1,
-        'R5 committed entries come once and in order',
+        'R5 committed entries are delivered once and in order',
         () => entry,
       );
       seen.handedOut = index;
       this.#rules.identify(entry);
-      rule(this.#rules.committed[index - 1] === term, 'R5 members apply the same', () => entry);
+      rule(
+        this.#rules.committed[index - 1] === term,
+        'R5 members apply the same entries',
+        () => entry,
+      );
     }
   }
 
@@ -122,17 +126,17 @@ export class Checker {
         seen.commits.push({ index: raft.commitIndex, term: raft.term });
       }
       const covered = disk.newest?.index ?? 0;
-      rule(raft.firstIndex - 1 <= covered, 'R12 what is dropped is in a file', () => id);
-      rule(disk.base.index <= covered, 'R12 what is dropped is in a file', () => id);
+      rule(raft.firstIndex - 1 <= covered, 'R12 a snapshot covers all compacted entries', () => id);
+      rule(disk.base.index <= covered, 'R12 a snapshot covers all compacted entries', () => id);
       const { durableIndex } = raft;
       if (durableIndex > raft.firstIndex) {
         const same = disk.termAt(durableIndex) === raft.termAt(durableIndex);
-        rule(same, 'R7 what counts as durable is on disk', () => [id, durableIndex]);
+        rule(same, 'R7 the entry at durableIndex is on disk', () => [id, durableIndex]);
       }
       if (!member.leased) continue;
       this.leases++;
       const knowsAll = !raft.ownTermCommitted || raft.commitIndex >= this.#rules.committed.length;
-      rule(knowsAll, 'R6 a lease holder knows all', () => id);
+      rule(knowsAll, 'R6 a lease holder knows all committed entries', () => id);
     }
   }
 
@@ -144,7 +148,7 @@ export class Checker {
       if (raft === null) continue;
       this.#config(raft);
       for (const { lostLog, bytesInFlight } of raft.progress()) {
-        rule(!lostLog, 'R10 no disk was set back', () => raft.id);
+        rule(!lostLog, 'R10 no intact disk is reported as rolled back', () => raft.id);
         const bounded = bytesInFlight >= 0 && bytesInFlight < IN_FLIGHT_BYTES_MAX;
         rule(bounded, 'R9 bytes in flight are bounded', () => [raft.id, bytesInFlight]);
       }
@@ -162,7 +166,7 @@ export class Checker {
       let lacking = 0;
       for (const { disk } of disks) if (!disk.holds(at + 1, term)) lacking++;
       const enough = lacking < majorityOf(voters.length);
-      rule(enough, 'R4 no majority lacks what is committed', () => at + 1);
+      rule(enough, 'R4 no majority lacks a committed entry', () => at + 1);
     }
   }
 
@@ -176,7 +180,7 @@ export class Checker {
       if (entry === undefined) return; // No Ready has exposed this entry yet.
       if (entry.kind === ENTRY_CONFIG) config = entry;
     }
-    rule(configIndex === (config?.index ?? 0), 'R13 the newest config counts', () => [
+    rule(configIndex === (config?.index ?? 0), 'R13 the newest config applies', () => [
       id,
       configIndex,
     ]);
@@ -186,7 +190,11 @@ export class Checker {
   #membership(config: Entry | undefined, said: Membership): void {
     if (config === undefined) return;
     const expected = JSON.stringify(decodeMembership(config.payload));
-    rule(expected === JSON.stringify(said), 'R13 a membership is that of its entry', () => said);
+    rule(
+      expected === JSON.stringify(said),
+      'R13 a membership matches its config entry',
+      () => said,
+    );
   }
 
   /** The newest config entry among the committed up to `index`. */
@@ -194,7 +202,7 @@ export class Checker {
     const { committed } = this.#rules;
     for (let at = index; at > 0; at--) {
       const entry = this.#rules.entryAt(at, committed[at - 1]);
-      invariant(entry !== undefined, 'what is committed was written');
+      invariant(entry !== undefined, 'a committed entry must have been written');
       if (entry.kind === ENTRY_CONFIG) return entry;
     }
     return undefined;

@@ -91,7 +91,7 @@ export class RaftRules {
         index < raft.firstIndex - 1
           ? index <= disk.lastIndex
           : index < disk.base.index || disk.termAt(index) === raft.termAt(index);
-      rule(same && diskTerm >= term, 'R7 what is acknowledged is on disk', () => message);
+      rule(same && diskTerm >= term, 'R7 acknowledged entries are on disk', () => message);
     }
   }
 
@@ -107,7 +107,7 @@ export class RaftRules {
     const equal =
       known.kind === entry.kind &&
       equalBytes(known.payload, 0, known.payload.length, payload, 0, payload.length);
-    rule(equal, 'R3 index and term name one entry', () => [entry.index, entry.term]);
+    rule(equal, 'R3 index and term identify one entry', () => [entry.index, entry.term]);
   }
 
   /** Checks `member` after it has run: values that must not decrease, elections, commits and leases. */
@@ -118,8 +118,8 @@ export class RaftRules {
       seen = { raft, term: 0, commit: 0, ledTerm: 0, ledLast: 0, voters: [] };
       this.#seen.set(id, seen);
     }
-    rule(raft.term >= seen.term, 'R1 terms do not fall', () => id);
-    rule(raft.commitIndex >= seen.commit, 'R5 the commit index does not fall', () => id);
+    rule(raft.term >= seen.term, 'R1 terms never decrease', () => id);
+    rule(raft.commitIndex >= seen.commit, 'R5 the commit index never decreases', () => id);
     seen.term = raft.term;
     if (raft.role === 'leader') this.#leads(seen, raft);
     if (raft.commitIndex > seen.commit) this.#commits(seen, raft);
@@ -159,7 +159,7 @@ export class RaftRules {
         this.#committedIn.push(raft.term);
         this.#hasMajority(raft, index, term);
       }
-      rule(committed[index - 1] === term, 'R5 members commit the same', () => [
+      rule(committed[index - 1] === term, 'R5 members commit the same entries', () => [
         raft.id,
         index,
         term,
@@ -168,7 +168,7 @@ export class RaftRules {
     if (committed.length === known) return;
     rule(raft.role === 'leader', 'R4 a leader commits first', () => raft.id);
     const own = committed[raft.commitIndex - 1] === raft.term;
-    rule(own, 'R4 only entries of the own term are counted', () => [raft.id, raft.commitIndex]);
+    rule(own, 'R4 only entries of the current term are counted', () => [raft.id, raft.commitIndex]);
   }
 
   #hasMajority(raft: Raft, index: number, term: number): void {
@@ -179,7 +179,7 @@ export class RaftRules {
       if (index <= disk.base.index || disk.termAt(index) === term) holders.push(id);
     }
     const enough = holders.length >= majorityOf(voters.length);
-    rule(enough, 'R4 a majority has what is committed', () => [raft.id, index, holders]);
+    rule(enough, 'R4 a majority has each committed entry', () => [raft.id, index, holders]);
   }
 
   #leads(seen: Seen, raft: Raft): void {
@@ -189,7 +189,10 @@ export class RaftRules {
       rule(raft.lastIndex >= seen.ledLast, 'R2 a leader only appends', () => raft.id);
       if (voters !== seen.voters) {
         const changed = difference(voters, seen.voters) + difference(seen.voters, voters);
-        rule(changed <= 1, 'R8 one voter comes or goes at a time', () => [seen.voters, voters]);
+        rule(changed <= 1, 'R8 one voter is added or removed at a time', () => [
+          seen.voters,
+          voters,
+        ]);
       }
     } else {
       const earlier = this.#leaders.get(term) ?? raft.id;
@@ -209,7 +212,7 @@ export class RaftRules {
       // A late winner of an old term need not have the entries that newer terms committed.
       if (this.#committedIn[index - 1] >= term) return;
       const same = index <= raft.lastIndex && raft.termAt(index) === this.committed[index - 1];
-      rule(same, 'R4 a leader has all that was committed before its term', () => [
+      rule(same, 'R4 a leader has all entries committed before its term', () => [
         raft.id,
         term,
         index,
@@ -223,7 +226,7 @@ export class RaftRules {
       const theirs = other.raft;
       if (theirs === null || other === member || theirs.role !== 'leader') continue;
       const [older, newer] = raft.term < theirs.term ? [member, other] : [other, member];
-      rule(!older.leased, 'R6 nobody is elected in a lease', () => [older.id, newer.id]);
+      rule(!older.leased, 'R6 no leader is elected during a lease', () => [older.id, newer.id]);
     }
   }
 }

@@ -49,7 +49,7 @@ export class SimulatedDisk implements LogReader {
   /** Completes the oldest write and returns its seq. */
   sync(): number {
     const unit = this.#writing.shift();
-    invariant(unit !== undefined, 'there is a unit to sync');
+    invariant(unit !== undefined, 'a write must be pending');
     if (unit.hardState !== null) this.hardState = unit.hardState;
     this.#restart(unit.restart);
     this.#truncate(unit.truncateFrom);
@@ -77,7 +77,7 @@ export class SimulatedDisk implements LogReader {
   read(from: number, toExclusive: number, maxBytes: number): Entry[] {
     invariant(
       from > this.base.index && toExclusive <= this.lastIndex + 1,
-      'only what is on disk is read',
+      'only entries on disk can be read',
     );
     const out: Entry[] = [];
     let bytes = 0;
@@ -92,7 +92,7 @@ export class SimulatedDisk implements LogReader {
 
   /** Publishes a snapshot durably. */
   publish(meta: SnapshotMeta): void {
-    invariant(meta.index > (this.newest?.index ?? 0), 'a file is newer than the last');
+    invariant(meta.index > (this.newest?.index ?? 0), 'a snapshot must be newer than the last');
     this.files.push(meta);
     if (this.files.length > 2) this.files.shift();
   }
@@ -130,19 +130,22 @@ export class SimulatedDisk implements LogReader {
 
   #restart(after: { readonly index: number; readonly term: number } | null): void {
     if (after === null) return;
-    invariant(after.index <= (this.newest?.index ?? 0), 'a log restarts after what a file covers');
+    invariant(after.index <= (this.newest?.index ?? 0), 'a snapshot must cover the restart index');
     this.base = { index: after.index, term: after.term };
     this.entries.length = 0;
   }
 
   #truncate(from: number | null): void {
     if (from === null) return;
-    invariant(from > this.base.index && from <= this.lastIndex, 'only what is on disk is cut off');
+    invariant(
+      from > this.base.index && from <= this.lastIndex,
+      'only entries on disk can be truncated',
+    );
     this.entries.length = from - this.base.index - 1;
   }
 
   #append(entry: Entry): void {
-    invariant(entry.index === this.lastIndex + 1, 'what is written follows what is there');
+    invariant(entry.index === this.lastIndex + 1, 'an appended entry must follow the last one');
     this.entries.push({ ...entry, payload: entry.payload.slice() });
   }
 }
