@@ -10,7 +10,7 @@ import { COMMANDS } from './table.ts';
 
 const index = new CommandIndex(COMMANDS);
 
-test('every command is found by its bytes in any case, and nothing else is', () => {
+test('every command is found by name in any case, and other names are not', () => {
   for (const spec of COMMANDS) {
     expect(index.find(Arguments.of(spec.name))?.spec).toBe(spec);
     expect(index.find(Arguments.of(spec.name.toUpperCase()))?.spec).toBe(spec);
@@ -26,7 +26,7 @@ test('every command is found by its bytes in any case, and nothing else is', () 
   }
 });
 
-test('every command can run or has subcommands, and says what its reply waits for', () => {
+test('every command has a run function or subcommands, and declares its reply scope', () => {
   for (const spec of COMMANDS) {
     expect(spec.run !== undefined || (spec.subcommands?.length ?? 0) > 0).toBe(true);
     expect(spec.name).toBe(spec.name.toLowerCase());
@@ -39,7 +39,7 @@ test('every command can run or has subcommands, and says what its reply waits fo
   }
 });
 
-test('access rules know every command with the arity, categories and keys of its spec', () => {
+test('the ACL catalog has the same arity, categories and keys as each command spec', () => {
   const placesOf = ({ keys }: JudgedCommand['spec']): unknown =>
     keys
       .filter(
@@ -67,7 +67,7 @@ test('arity is exact, or a minimum when negative', () => {
   expect([1, 2, 3].map((count) => many?.allowsCount(count))).toEqual([false, true, true]);
 });
 
-test('keys stand where the key specs say', () => {
+test('extractKeys finds the positions that the key specs describe', () => {
   const cases: [KeySpec['begin'], KeySpec['find'], string, number[] | null][] = [
     [{ index: 1 }, { last: 0, step: 1, limit: 0 }, 'c k', [1]],
     [{ index: 1 }, { last: -1, step: 1, limit: 0 }, 'c k k k', [1, 2, 3]],

@@ -1,5 +1,5 @@
 /**
- * All commands, one line each; command-index.ts finds them. Adding a command is its file and a line here.
+ * The list of all commands, which command-index.ts indexes. To add a command, create its file and add it to this list.
  */
 import { bitcount } from './bitmap/bitcount.ts';
 import { bitfieldRo } from './bitmap/bitfield-ro.ts';
@@ -480,7 +480,10 @@ export const COMMANDS: readonly CommandSpec[] = [
   pfselftest,
 ];
 
-/** The commands of a node: those for tests only if `testing`, what came after 7.2 only at the level 7.3. */
+/**
+ * Returns the commands that a member accepts. Test-only commands are included only if `testing` is true, and commands
+ * added after 7.2 only at level 7.3.
+ */
 export function admittedCommands(
   testing: boolean,
   level: CommandLevel = '7.2',

@@ -1,6 +1,6 @@
 /**
- * Commands that Redis has and this server lacks, as far as rights are concerned: ACL DRYRUN answers for them as
- * Redis does.
+ * Describes the keys and channels of commands that Redis has but Holdfast does not, so that ACL DRYRUN gives the same
+ * result for them as Redis.
  */
 import type { CommandCatalog } from '#node/acl/catalog.ts';
 import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
@@ -9,7 +9,7 @@ import type { Arguments } from '#node/resp/arguments.ts';
 import type { JudgedCommand } from './permissions.ts';
 import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';
 
-/** The notation of `redis-commands.ts`. */
+/** Matches the key and channel position notation of `redis-commands.ts`. */
 const PLACE =
   /^(?<use>[-rw&*]+):((?<keyword>[A-Z]+)@)?(?<begin>-?\d+)(?<counted>#)?(\.\.(?<last>[-+]\d+))?(\/(?<step>\d))?(%(?<limit>\d))?$/;
 
@@ -20,7 +20,7 @@ const ACCESS: Readonly<Record<string, readonly KeyFlag[]>> = {
   rw: ['access', 'update'],
 };
 
-/** The command or subcommand that `args` name, if Redis has it. */
+/** Returns the command or subcommand that `args` name, if Redis has it. */
 export function lackingCommand(
   args: Arguments,
   catalog: CommandCatalog,
@@ -33,7 +33,7 @@ export function lackingCommand(
       : REDIS_COMMANDS.find((one) => one.container === null && one.name === name);
   if (found === undefined) return undefined;
   const id = catalog.find(found.name)?.id;
-  invariant(id !== undefined, 'a catalog has all commands of Redis');
+  invariant(id !== undefined, 'the catalog contains every Redis command');
   const places = found.places.map(placeOf);
   const keys = places.flatMap((place) => ('flags' in place ? [place] : []));
   const [channels] = places.flatMap((place) => ('flags' in place ? [] : [place]));
@@ -50,7 +50,7 @@ export function lackingCommand(
 
 function placeOf(text: string): KeySpec | ChannelSpec {
   const { use, keyword, begin, counted, last, step, limit } = PLACE.exec(text)?.groups ?? {};
-  invariant(use !== undefined, `${text} is a place of keys or channels`);
+  invariant(use !== undefined, `${text} is a valid key or channel position`);
   const from = Number(begin);
   if (use.startsWith('&')) {
     return { first: from, toEnd: last !== undefined, arePatterns: use === '&*' };

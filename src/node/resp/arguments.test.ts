@@ -5,7 +5,7 @@ function wordsOf(args: Arguments): string[] {
   return Array.from({ length: args.count }, (_, i) => args.text(i));
 }
 
-test('a copy stays as it is when what it was made of changes', () => {
+test('a copy is unaffected by changes to the original', () => {
   const words = ['BLPOP', '', 'x'.repeat(33), '0'];
   const args = Arguments.of(...words);
   const copy = args.copy();
@@ -13,7 +13,7 @@ test('a copy stays as it is when what it was made of changes', () => {
   expect(wordsOf(copy)).toEqual(words);
 });
 
-test('a copy into an earlier one uses its bytes where they suffice, and shows nothing of it', () => {
+test('copying into an earlier copy reuses its buffer if it is large enough and replaces its content', () => {
   const earlier = Arguments.of('BLPOP', 'first', 'second', '0').copy();
   const { bytes } = earlier;
   expect(wordsOf(Arguments.of('BRPOP', 'k', '1').copy(earlier))).toEqual(['BRPOP', 'k', '1']);

@@ -1,7 +1,7 @@
 /**
- * The arguments of one command as byte ranges: nothing is copied and no string is made. Argument 0 is the
- * command's name. The ranges point into `bytes`, which is the socket's read buffer, a buffer that holds a
- * partial request, or a copy; they are valid until the decoder moves on.
+ * Holds the arguments of one command as byte ranges, without copying them or creating strings. Argument 0 is the
+ * command's name. The ranges point into `bytes`, which is the socket's read buffer, a buffer that holds a partial
+ * request, or a copy. They are valid until the decoder advances.
  */
 import { latin1, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -10,25 +10,28 @@ import { type Int64, parseDouble, parseInt64 } from './number.ts';
 
 const NONE = new Uint8Array(0);
 const INITIAL_CAPACITY = 16;
-/** A capacity above this is given back by {@link Arguments.reset}. */
+/** {@link Arguments.reset} frees a range table larger than this. */
 const KEPT_CAPACITY = 4096;
-/** So many bytes are copied one by one sooner than a view of them is made. */
+/** Up to this many bytes, a byte-by-byte copy is faster than creating a view. */
 const SHORT_BYTES = 32;
 
 /** Longest text that is read as a float (Redis: MAX_LONG_DOUBLE_CHARS). */
 const MAX_FLOAT_LENGTH = 5 * 1024;
-/** Most bytes that are made a string: names and options are shorter, and V8 has no string of 512 MiB. */
+/**
+ * The maximum number of bytes converted to a string. Names and options are shorter, and V8 cannot create a 512 MiB
+ * string.
+ */
 const MOST_TEXT_BYTES = 1024 * 1024;
 
 export class Arguments {
-  /** What the ranges point into. */
+  /** The buffer that the ranges point into. */
   bytes: Uint8Array = NONE;
   /** Number of arguments, the name included. */
   count = 0;
-  /** Start and end of each argument in turn. */
+  /** The start and end offset of each argument, interleaved. */
   #ranges = new Int32Array(INITIAL_CAPACITY * 2);
 
-  /** Bytes of all arguments together. */
+  /** The total length of all arguments. */
   get byteLength(): number {
     let bytes = 0;
     for (let i = 0; i < this.count; i++) bytes += this.end(i) - this.start(i);
@@ -40,7 +43,7 @@ export class Arguments {
     return this.#ranges.length * 4;
   }
 
-  /** No arguments, into `bytes`. */
+  /** Removes all arguments and makes `bytes` the backing buffer. */
   reset(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.count = 0;
@@ -50,8 +53,8 @@ export class Arguments {
   }
 
   /**
-   * `count` arguments, few, into `bytes`; the caller writes where each starts and ends into what this returns:
-   * ranges[2i] and ranges[2i + 1]. For the decoder, which so spares a call an argument.
+   * Sets up a small number (`count`) of arguments in `bytes` and returns the range table. The caller writes each start
+   * and end to ranges[2i] and ranges[2i + 1]. This saves the decoder one call per argument.
    */
   prepare(bytes: Uint8Array, count: number): Int32Array {
     this.bytes = bytes;
@@ -60,7 +63,7 @@ export class Arguments {
     return this.#ranges;
   }
 
-  /** One more argument, bytes[start, end). */
+  /** Appends the argument bytes[start, end). */
   push(start: number, end: number): void {
     const { count } = this;
     if (count * 2 === this.#ranges.length) this.#grow(count + 1);
@@ -69,35 +72,35 @@ export class Arguments {
     this.count = count + 1;
   }
 
-  /** All ranges move by `offset`, into `bytes`. */
+  /** Shifts all ranges by `offset` and makes `bytes` the backing buffer. */
   rebase(bytes: Uint8Array, offset: number): void {
     this.bytes = bytes;
     for (let i = 0; i < this.count * 2; i++) this.#ranges[i] += offset;
   }
 
-  /** Where argument `i` starts in `bytes`. */
+  /** Returns the start offset of argument `i` in `bytes`. */
   start(i: number): number {
     return this.#ranges[i * 2];
   }
 
-  /** Where argument `i` ends in `bytes` (exclusive). */
+  /** Returns the exclusive end offset of argument `i` in `bytes`. */
   end(i: number): number {
     return this.#ranges[i * 2 + 1];
   }
 
-  /** Bytes in argument `i`. */
+  /** Returns the length of argument `i` in bytes. */
   length(i: number): number {
     return this.#ranges[i * 2 + 1] - this.#ranges[i * 2];
   }
 
-  /** Argument `i` as Redis' string2ll reads it, or undefined when it is no 64-bit integer. */
+  /** Parses argument `i` like Redis' string2ll. Returns undefined if it is not a 64-bit integer. */
   integer(i: number): Int64 | undefined {
     return parseInt64(this.bytes, this.start(i), this.end(i));
   }
 
   /**
-   * {@link integer} with what is beyond ±(2^53 - 1) cut to that: for offsets, counts and times, which mean
-   * the same from there on.
+   * Like {@link integer}, but clamps the result to ±(2^53 - 1). Use it for offsets, counts and times, for which all
+   * larger values have the same effect.
    */
   clampedInteger(i: number): number | undefined {
     const value = this.integer(i);
@@ -105,7 +108,10 @@ export class Arguments {
     return value > 0n ? Number.MAX_SAFE_INTEGER : -Number.MAX_SAFE_INTEGER;
   }
 
-  /** Argument `i` as a double (Redis' string2d: `inf` and hexadecimal included, NaN not), or undefined. */
+  /**
+   * Parses argument `i` like Redis' string2d, which accepts `inf` and hexadecimal but not NaN. Returns undefined if it
+   * is invalid.
+   */
   float(i: number): number | undefined {
     const quick = parseShortDecimal(this.bytes, this.start(i), this.end(i));
     if (quick === quick) return quick;
@@ -114,7 +120,7 @@ export class Arguments {
     return parseDouble(this.latin1(i));
   }
 
-  /** Is argument `i` this ASCII word, whatever the case? `word` must be in upper case. */
+  /** Returns true if argument `i` equals this ASCII word, ignoring case. `word` must be uppercase. */
   equalsIgnoreCase(i: number, word: string): boolean {
     const start = this.start(i);
     const length = word.length;
@@ -132,7 +138,7 @@ export class Arguments {
     return text(this.bytes, this.start(i), this.#textEnd(i));
   }
 
-  /** Argument `i`, or its first MiB, with one character a byte. */
+  /** Argument `i`, or its first MiB, as a string with one character per byte. */
   latin1(i: number): string {
     return latin1(this.bytes, this.start(i), this.#textEnd(i));
   }
@@ -159,8 +165,9 @@ export class Arguments {
   }
 
   /**
-   * A copy that owns its bytes: for commands that wait (MULTI, parked, blocked).
-   * @param copy an earlier one that nobody looks at any more; it is written over, and so are its bytes if they suffice
+   * Returns a copy that owns its bytes, for commands that run later (queued in MULTI, parked or blocked).
+   * @param copy an earlier copy that is no longer used. It is overwritten, and its buffer is reused if it is large
+   *   enough.
    */
   copy(copy = new Arguments()): Arguments {
     const { totalBytes, bytes: source } = this;
@@ -178,7 +185,7 @@ export class Arguments {
     return copy;
   }
 
-  /** Arguments made of `parts`: for tests and for commands that the server itself runs. */
+  /** Builds arguments from `parts`, for tests and for commands that the server runs itself. */
   static of(...parts: readonly (string | Uint8Array)[]): Arguments {
     const made = new Arguments();
     const encoder = new TextEncoder();
@@ -197,7 +204,7 @@ export class Arguments {
     return made;
   }
 
-  /** Makes room for at least `count` arguments. */
+  /** Grows the range table to hold at least `count` arguments. */
   #grow(count: number): void {
     let capacity = this.#ranges.length;
     while (capacity < count * 2) capacity *= 2;

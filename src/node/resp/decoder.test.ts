@@ -4,7 +4,7 @@ import { Prng } from '#base/prng.ts';
 import { Arguments } from './arguments.ts';
 import { DEFAULT_DECODER_LIMITS, RequestDecoder } from './decoder.ts';
 
-/** What a decoder gives for `input` cut into pieces of `pieceBytes`: commands as word lists, then an error. */
+/** Decodes `input` in pieces of `pieceBytes`. Returns the commands as argument lists, followed by the error, if any. */
 function decode(input: string, pieceBytes: number, authenticated = true): unknown[] {
   const pieces: string[] = [];
   for (let at = 0; at < input.length; at += pieceBytes)
@@ -100,7 +100,7 @@ test('an unauthenticated client may send 10 arguments of 16384 bytes', () => {
   ]);
 });
 
-test('where one command was cut has no bearing on another: all pairs of cuts', () => {
+test('splitting one command does not affect the next, for all pairs of split points', () => {
   const many = 'abcdefghijkl'.split('');
   const input = [
     `*12\r\n${many.map((word) => `$1\r\n${word}\r\n`).join('')}`,
@@ -116,7 +116,7 @@ test('where one command was cut has no bearing on another: all pairs of cuts', (
   }
 });
 
-test('any cutting of any stream gives the same commands', () => {
+test('random streams decode to the same commands however they are split', () => {
   const seed = 20260;
   const random = new Prng(seed);
   for (let round = 0; round < 200; round++) {
@@ -153,7 +153,7 @@ test('a large value that comes in many reads is copied a bounded number of times
   expect(decoder.heldBytes).toBe(0);
 });
 
-test('of input that is held each inline command is looked at alone, however much comes behind it', () => {
+test('an inline command in held input is parsed without scanning the input after it', () => {
   const decoder = new RequestDecoder();
   const count = 1_000_000;
   const input = new Uint8Array(count * 6);
@@ -165,7 +165,7 @@ test('of input that is held each inline command is looked at alone, however much
   expect(decoder.next()).toBe('more');
 });
 
-test('a command of three million arguments is read, and a count alone takes no memory', () => {
+test('a command with three million arguments is decoded, and a count alone allocates no memory', () => {
   const decoder = new RequestDecoder();
   const header = fromLatin1('*2147483647\r\n');
   decoder.feed(header, 0, header.length);
@@ -192,7 +192,7 @@ test('a request beyond the query buffer limit is refused', () => {
   expect(decoder.error).toMatch(/^ERR Protocol error: request exceeds the query buffer limit/);
 });
 
-test('input that was not asked for is kept by hold() and goes before what is fed later', () => {
+test('hold() keeps unconsumed input and decodes it before later input', () => {
   const decoder = new RequestDecoder();
   const readBuffer = fromLatin1('A\r\nB\r\nC');
   decoder.feed(readBuffer, 0, readBuffer.length);
@@ -211,7 +211,7 @@ function bulk(...words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }
 
-test('looking ahead finds the first keys of what has arrived whole, and consumes nothing', () => {
+test('lookahead finds the first keys of complete commands without consuming input', () => {
   const commands = [
     ['SET', 'a', '1'],
     ['PING'],
@@ -241,7 +241,7 @@ test('looking ahead finds the first keys of what has arrived whole, and consumes
   expect(see(16)).toEqual([]);
 });
 
-/** A decoder that holds a SET of ten million bytes, all but its last line end. */
+/** Returns a decoder that holds a 10 MB SET that lacks only its final CRLF. */
 function withLargeRequest(): RequestDecoder {
   const decoder = new RequestDecoder();
   const value = new Uint8Array(10_000_000).fill(0x76);
@@ -252,7 +252,7 @@ function withLargeRequest(): RequestDecoder {
   return decoder;
 }
 
-test('the memory of a large request is given back when it has been run', () => {
+test('the buffer of a large request is freed after the command has run', () => {
   const decoder = withLargeRequest();
   const { buffer } = decoder.args.bytes;
   decoder.feed(fromLatin1('\r\n'), 0, 2);
@@ -264,7 +264,7 @@ test('the memory of a large request is given back when it has been run', () => {
   expect(decoder.next()).toBe('command');
 });
 
-test('the memory of a large request is given back when the next one has begun behind it', () => {
+test('the buffer of a large request is freed even if part of the next request follows', () => {
   const decoder = withLargeRequest();
   const { buffer } = decoder.args.bytes;
   const tail = fromLatin1('\r\n*1\r\n$4\r\nPI');
@@ -277,7 +277,7 @@ test('the memory of a large request is given back when the next one has begun be
   expect(decoder.args.latin1(0)).toBe('PING');
 });
 
-test('the memory of a large request is given back when it will never be complete', () => {
+test('the buffer of an incomplete large request is freed on close', () => {
   const decoder = withLargeRequest();
   const { buffer } = decoder.args.bytes;
   decoder.close();
@@ -285,7 +285,7 @@ test('the memory of a large request is given back when it will never be complete
   expect(decoder.next()).toBe('error');
 });
 
-test('of the longest argument its beginning can be made a string', () => {
+test('converting a maximum-size argument to a string returns its first MiB', () => {
   const args = new Arguments();
   args.reset(new Uint8Array(2 ** 29));
   args.push(0, 2 ** 29);
@@ -293,7 +293,7 @@ test('of the longest argument its beginning can be made a string', () => {
   expect(args.latin1(0)).toHaveLength(2 ** 20);
 });
 
-test('what one decoder has read ahead is given by no other, and not after its input has moved', () => {
+test("one decoder's read-ahead is not used by another decoder or after its input has moved", () => {
   const keys = new Arguments();
   const [one, other] = ['one', 'other'].map((name) => {
     const decoder = new RequestDecoder();
@@ -312,7 +312,7 @@ test('what one decoder has read ahead is given by no other, and not after its in
   expect([one, one, other].map(nextKey)).toEqual(['one3', '', 'other2']);
 });
 
-test('limits that change hold for commands that were read ahead', () => {
+test('changed limits apply to commands that were already read ahead', () => {
   const decoder = new RequestDecoder();
   const input = fromLatin1(bulk('RESET') + bulk('SET', 'k', 'v'.repeat(20_000)));
   decoder.feed(input, 0, input.length);

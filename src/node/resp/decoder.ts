@@ -1,16 +1,16 @@
 /**
- * Requests out of a byte stream, incrementally: RESP arrays of bulk strings, and inline commands.
+ * Incrementally decodes requests (RESP arrays of bulk strings, and inline commands) from a byte stream.
  *
- * Complete commands are read in place from the caller's buffer, so the common case copies nothing: one pass
- * over the bytes, which only notes where the arguments stand. What that pass cannot take (inline commands, large
- * ones, what has not arrived whole, errors) is left to the careful way, which remembers how far it has come. What
- * is left of a partial command is kept in a buffer of the decoder's own, so a large value that comes in many reads
- * is copied once (the buffer grows by doubling, up to what the value needs).
+ * Complete commands are read in place from the caller's buffer, so the common case copies nothing. A fast path makes
+ * one pass over the bytes and records only the argument offsets. Everything else (inline commands, large commands,
+ * incomplete commands and errors) goes to a slow path, which remembers its progress. The received part of an incomplete
+ * command is kept in the decoder's own buffer, so a large value that arrives in many reads is copied once (the buffer
+ * doubles, up to the size that the value needs).
  *
- * Use: `feed(bytes, start, end)`, then `next()` until it is not 'command'. The fed bytes must stay as they
- * are until `next()` has returned 'more', or `hold()` was called.
+ * Usage: call `feed(bytes, start, end)`, then call `next()` until it returns something other than 'command'. The fed
+ * bytes must not change until `next()` has returned 'more' or `hold()` has been called.
  *
- * Limits and error texts are Redis' (networking.c). After 'error' the decoder takes nothing more.
+ * Limits and error texts are the same as in Redis (networking.c). After 'error', the decoder accepts no more input.
  */
 import { discardLarge } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -20,11 +20,11 @@ import { splitInline } from './inline.ts';
 import { parseInt64 } from './number.ts';
 
 export interface DecoderLimits {
-  /** Most bytes in one argument (`proto-max-bulk-len`). */
+  /** The maximum size of one argument (`proto-max-bulk-len`). */
   readonly bulkBytes: number;
-  /** Most arguments in one command. */
+  /** The maximum number of arguments in one command. */
   readonly argumentCount: number;
-  /** Most bytes of one request that has not arrived whole (`client-query-buffer-limit`). */
+  /** The maximum size of one incomplete request (`client-query-buffer-limit`). */
   readonly requestBytes: number;
   /** The limits come from the member's memory budget, so more memory would raise them. */
   readonly isBudget?: boolean;
@@ -40,7 +40,10 @@ export const DEFAULT_DECODER_LIMITS: DecoderLimits = {
 const LINE_BYTES = 64 * 1024;
 /** Each argument counts this much toward the request limit besides its bytes: it takes memory even if it is empty. */
 const ARGUMENT_BYTES = 16;
-/** Room after a large argument for the rest of the read that ends it. Without it, `EX 60` would double the buffer. */
+/**
+ * Spare capacity after a large argument, for the rest of the read that completes it. Without it, a trailing `EX 60`
+ * would double the buffer.
+ */
 const TRAILING_BYTES = 64 * 1024;
 const UNAUTHENTICATED_ARGUMENTS = 10;
 const UNAUTHENTICATED_BULK_BYTES = 16384;
@@ -53,35 +56,38 @@ const DOLLAR = 0x24;
 
 const ZERO = 0x30;
 
-/** How the names of commands begin that call scripts and functions, and where their first key is. */
+/** The first two letters of the commands that call scripts and functions, and the index of their first key. */
 const EV = 0x4556;
 const FC = 0x4643;
 const CAPITALS = 0xdfdf;
 const SCRIPT_KEY = 3;
 
-/** The quick pass takes commands of at most so many arguments (two digits), each of at most so many bytes. */
+/** The fast path handles commands with at most this many arguments (two digits), each of at most this many bytes. */
 const QUICK_ARGUMENTS = 99;
 const QUICK_BULK_BYTES = 1_000_000;
 
-/** Instead of where a command ends. */
+/** Returned instead of an end offset if the fast path cannot decode the command. */
 const NONE_QUICK = -1;
-/** Most commands that the quick pass reads in one go. */
+/** The maximum number of commands that the fast path reads in one pass. */
 const MOST_AHEAD = 16;
-/** Words of a command that was read: where it ends, how many arguments it has, and where each starts and ends. */
+/**
+ * The layout of one read-ahead command in `words`: its end offset, its argument count, and the start and end of each
+ * argument.
+ */
 const END = 0;
 const COUNT = 1;
 const RANGES = 2;
-/** The commands that the quick pass has read last, of whichever decoder: `words[next, length)`. */
+/** The commands that the fast path read last, in `words[next, length)`. All decoders share this buffer. */
 const ahead = {
   words: new Int32Array(MOST_AHEAD * (RANGES + 2 * QUICK_ARGUMENTS)),
   length: 0,
-  /** Where the next one stands. */
+  /** The offset of the next command in `words`. */
   next: 0,
-  /** Whose input they are, from its #at on. */
+  /** The decoder whose input, from its #at onward, these commands are. */
   owner: null as RequestDecoder | null,
 };
 
-/** A buffer larger than this is not kept for the little that is left after a large request. */
+/** A buffer larger than this is not kept for the few bytes that remain after a large request. */
 const ROOMY_BYTES = 1024 * 1024;
 
 /** No bulk length read yet. */
@@ -92,27 +98,30 @@ export type Decoded = 'command' | 'more' | 'error';
 export class RequestDecoder {
   /** The command that `next()` found; valid until the next call. */
   readonly args = new Arguments();
-  /** After 'error': the text of PROTOCOL_ERRORS to reply with before closing. */
+  /** After 'error', the PROTOCOL_ERRORS text to reply with before closing. */
   error = '';
 
-  /** What is being parsed is #source[#commandStart, #end), parsed up to #at. */
+  /** The input being parsed is #source[#commandStart, #end), and it is parsed up to #at. */
   #source: Uint8Array = NONE;
   #commandStart = 0;
   #at = 0;
   #end = 0;
-  /** Where the input begins that the caller's buffer had. */
+  /** The offset at which the input starts in the caller's buffer. */
   #from = 0;
-  /** The decoder's own buffer; #source is this one when #held. */
+  /** The decoder's own buffer. It is the #source while #held is true. */
   #own: Uint8Array<ArrayBuffer> = NONE;
   #held = false;
   #limits: DecoderLimits;
   #authenticated = true;
   #quickArguments = 0;
   #quickBulkBytes = 0;
-  /** Arguments still to come of the array being read; 0 between commands. */
+  /** The number of arguments of the current array that are still to be read. 0 between commands. */
   #missing = 0;
   #bulkLength = UNKNOWN;
-  /** Bytes from #at on that are known not to end the line: a line that trickles in is searched once. */
+  /**
+   * The number of bytes after #at that are known not to end the line, so that a slowly arriving line is searched only
+   * once.
+   */
   #searched = 0;
 
   constructor(limits: DecoderLimits = DEFAULT_DECODER_LIMITS) {
@@ -131,12 +140,15 @@ export class RequestDecoder {
     this.#quickBulkBytes = Math.min(mostBytes, limits.bulkBytes);
   }
 
-  /** Bytes kept of a request that has not arrived whole, or of input that has not been asked for. */
+  /** The size of the retained input: an incomplete request, or commands that have not been consumed yet. */
   get heldBytes(): number {
     return this.#end - this.#commandStart;
   }
 
-  /** Bytes of input that are not part of a complete argument; with all that came along while a command of it runs. */
+  /**
+   * The input bytes that are not part of a complete argument. While a command from the caller's buffer runs, this is
+   * the size of that whole read.
+   */
   get bufferedBytes(): number {
     return this.#end - (this.#held ? this.#at : this.#from);
   }
@@ -146,12 +158,12 @@ export class RequestDecoder {
     return this.#own.length + this.args.rangeBytes;
   }
 
-  /** Room in the decoder's own buffer. */
+  /** The free capacity of the decoder's own buffer. */
   get freeBytes(): number {
     return this.#held ? this.#own.length - this.#end : 0;
   }
 
-  /** The complete arguments of a request that has not arrived whole, in bytes. */
+  /** The total size of the complete arguments of an incomplete request, in bytes. */
   get argumentBytes(): number {
     return this.#missing > 0 ? this.args.byteLength : 0;
   }
@@ -173,12 +185,12 @@ export class RequestDecoder {
     this.#end = end;
   }
 
-  /** Copies what has not been consumed out of the caller's buffer, which may then be used again. */
+  /** Copies the unconsumed input out of the caller's buffer, which the caller may then reuse. */
   hold(): void {
     if (!this.#held && this.#end > this.#commandStart) this.#keep();
   }
 
-  /** Moves what has not been consumed into a buffer of its own size. */
+  /** Moves the unconsumed input into a new buffer of exactly its size. */
   #keep(): void {
     const start = this.#commandStart;
     const own = this.#source.slice(start, this.#end);
@@ -193,19 +205,22 @@ export class RequestDecoder {
     this.#commandStart = 0;
   }
 
-  /** A copy of all input that was not given out as a command; the decoder takes nothing more. */
+  /** Returns a copy of all input that was not returned as a command, and closes the decoder. */
   takeRest(): Uint8Array {
     const rest = this.#source.slice(this.#commandStart, this.#end);
     this.close();
     return rest;
   }
 
-  /** Takes nothing more: what is held of a request will not be completed. */
+  /** Stops accepting input and discards any incomplete request. */
   close(): void {
     if (this.error === '') this.#fail('closed');
   }
 
-  /** Reads on. 'command': {@link args} hold one. 'more': input is used up. 'error': see {@link error}. */
+  /**
+   * Decodes the next command. 'command': {@link args} holds it. 'more': the input is used up. 'error': see
+   * {@link error}.
+   */
   next(): Decoded {
     const isRead = ahead.owner === this && ahead.next < ahead.length;
     if (!isRead && !this.#readAhead(1)) return this.#careful();
@@ -221,9 +236,9 @@ export class RequestDecoder {
   }
 
   /**
-   * Puts what is probably the first key of each of the next commands into `into`, at most `most` and at most 16, as far
-   * as they have arrived whole and are short. Nothing is consumed, and {@link next} need not read them again; `into` is
-   * valid until that is called.
+   * Stores the likely first key of each upcoming command in `into`, for at most `most` commands and at most 16. It
+   * stops at the first command that is incomplete or large. No input is consumed, and {@link next} reuses the parsed
+   * result. `into` is valid until `next` is called.
    */
   firstKeysAhead(into: Arguments, most: number): void {
     const source = this.#source;
@@ -240,9 +255,9 @@ export class RequestDecoder {
     }
   }
 
-  /** The quick pass over at most `most` commands; false when it cannot take the first. */
+  /** Runs the fast path on at most `most` commands. Returns false if it cannot decode the first. */
   #readAhead(most: number): boolean {
-    // what the careful way has begun it must end, or it would remember of one command for another
+    // The slow path must finish a command that it has started. Otherwise its state would carry over to another command.
     if (this.#missing > 0 || this.#searched > 0) return false;
     let length = 0;
     for (let at = this.#at, left = most; left > 0; left--) {
@@ -257,8 +272,8 @@ export class RequestDecoder {
   }
 
   /**
-   * Reads a whole array of bulks whose numbers are short and well-formed, from `from` into the words at `to`; where it
-   * ends, or {@link NONE_QUICK} when what follows is anything else.
+   * The fast path: parses one complete array of bulk strings with short, well-formed lengths, starting at `from`, into
+   * the words at `to`. Returns its end offset, or {@link NONE_QUICK} for any other input.
    */
   #quick(from: number, to: number): number {
     const source = this.#source;
@@ -324,7 +339,7 @@ export class RequestDecoder {
     }
   }
 
-  /** Reads `*count`; 'again' for an empty array, 'array' when arguments follow. */
+  /** Reads `*count`. Returns 'again' for an empty array and 'array' if arguments follow. */
   #beginArray(): Decoded | 'again' | 'array' {
     const lineEnd = this.#lineEnd();
     if (lineEnd < 0) {
@@ -363,7 +378,7 @@ export class RequestDecoder {
     return 'command';
   }
 
-  /** Reads `$length`; 'command' means go on. */
+  /** Reads `$length`. Returns 'command' on success. */
   #bulkHeader(): Decoded {
     const lineEnd = this.#lineEnd();
     if (lineEnd < 0) {
@@ -393,7 +408,7 @@ export class RequestDecoder {
     return 'command';
   }
 
-  /** Reads a line of words; 'again' when it is empty. */
+  /** Reads an inline command. Returns 'again' if the line is empty. */
   #inline(): Decoded | 'again' {
     const newline = this.#newline();
     if (newline < 0) {
@@ -410,7 +425,10 @@ export class RequestDecoder {
     return this.args.count === 0 ? 'again' : 'command';
   }
 
-  /** Where the inline line at #at ends (its LF), -1 when that has not arrived. As in Redis a zero byte hides it. */
+  /**
+   * Returns the offset of the LF that ends the inline line at #at, or -1 if it has not arrived. As in Redis, a zero
+   * byte hides the LF.
+   */
   #newline(): number {
     const source = this.#source;
     const end = this.#end;
@@ -420,7 +438,7 @@ export class RequestDecoder {
     return at < end && source[at] === LF ? at : -1;
   }
 
-  /** Where the line at #at ends (its CR), -1 when CR and the byte after it have not both arrived. */
+  /** Returns the offset of the CR that ends the line at #at, or -1 until both the CR and the next byte have arrived. */
   #lineEnd(): number {
     const source = this.#source;
     const last = Math.min(this.#end - 1, this.#at + LINE_BYTES);
@@ -449,10 +467,10 @@ export class RequestDecoder {
     return 'error';
   }
 
-  /** Input is used up inside a command: keeps what there is of it. */
+  /** Handles input that ends inside a command by retaining the partial command. */
   #suspend(): Decoded {
     const begun = this.#missing > 0;
-    // an argument counts in full as soon as its length is known
+    // An argument counts toward the limit in full as soon as its length is known.
     const announced = begun ? this.#at - this.#commandStart + this.#bulkLength : 0;
     const bytes =
       Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
@@ -462,7 +480,7 @@ export class RequestDecoder {
     return 'more';
   }
 
-  /** Appends to the own buffer, which holds what is unconsumed. */
+  /** Appends to the decoder's own buffer, which holds the unconsumed input. */
   #append(bytes: Uint8Array, start: number, end: number): void {
     invariant(this.#held, 'unconsumed input is held');
     const kept = this.#end - this.#commandStart;
@@ -472,7 +490,7 @@ export class RequestDecoder {
     this.#end += end - start;
   }
 
-  /** Moves the `kept` bytes to the front of a buffer with room for at least `need`. */
+  /** Moves the `kept` bytes to the front of a buffer with a capacity of at least `need`. */
   #makeRoom(kept: number, need: number): void {
     const start = this.#commandStart;
     let target = this.#own;
@@ -495,7 +513,7 @@ export class RequestDecoder {
     this.#end = kept;
   }
 
-  /** Everything is consumed: forgets the input, and the arguments of the last command with it. */
+  /** Drops the fully consumed input, together with the arguments of the last command. */
   #release(): void {
     if (this.#held) {
       this.args.reset(NONE);
@@ -511,7 +529,7 @@ export class RequestDecoder {
   }
 }
 
-/** Which argument is probably the first key: the fourth of EVAL, FCALL and their variants, else the second. */
+/** Returns the index of the likely first key: 3 for EVAL, FCALL and their variants, otherwise 1. */
 function firstKeyOf(bytes: Uint8Array, nameAt: number, count: number): number {
   if (count <= SCRIPT_KEY) return 1;
   const begun = ((bytes[nameAt] << 8) | bytes[nameAt + 1]) & CAPITALS;

@@ -9,7 +9,7 @@ function written(value: number): string {
   return latin1(out, 3, writeDouble(out, 3, value));
 }
 
-test('doubles have the layout of Redis 7.2', () => {
+test('doubles are formatted as in Redis 7.2', () => {
   const cases: [number, string][] = [
     [0, '0'],
     [-0, '-0'],
@@ -43,7 +43,7 @@ test('doubles have the layout of Redis 7.2', () => {
   for (const [value, text] of cases) expect([value, written(value)]).toEqual([value, text]);
 });
 
-test('the quick ways to print and to read agree with the exact ones', () => {
+test('the fast formatter and parser agree with the exact ones', () => {
   const decimal = tuple(maxSafeInteger(), nat(16)).map(([digits, places]) => digits / 10 ** places);
   assert(
     property(oneof(decimal, double({ noNaN: true })), (value) => {
@@ -57,7 +57,7 @@ test('the quick ways to print and to read agree with the exact ones', () => {
   );
 });
 
-test('what is no short decimal is left to the exact way', () => {
+test('parseShortDecimal returns NaN for anything but a short decimal', () => {
   for (const text of [
     '',
     '+',
@@ -84,7 +84,7 @@ test('what is no short decimal is left to the exact way', () => {
   }
 });
 
-test('seventeen digits are those of printf', () => {
+test('formatSeventeenDigits matches printf', () => {
   const cases: [number, string][] = [
     [0.1, '0.10000000000000001'],
     [3, '3'],

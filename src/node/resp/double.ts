@@ -1,10 +1,10 @@
 /**
- * Doubles as Redis 7.2 reads and prints them (util.c: string2d, d2string; fpconv's layout), without strings
- * for those that scores and increments mostly are: integers and short decimals.
+ * Parses and prints doubles as Redis 7.2 does (util.c: string2d, d2string; fpconv's layout). Integers and short
+ * decimals, which most scores and increments are, are handled without creating strings.
  *
- * A decimal of at most 15 digits and a power of ten up to 10^22 are exact doubles, so their quotient is the
- * double nearest to the decimal; and no other decimal of at most 15 digits is nearest to the same double, so
- * one that is found by dividing is the shortest that reads back.
+ * An integer of at most 15 digits and a power of ten up to 10^22 are exact doubles, so their quotient is the double
+ * nearest to the decimal. No other decimal of at most 15 digits maps to the same double, so a decimal found by division
+ * is the shortest one that round-trips.
  */
 import { formatDouble } from './number.ts';
 
@@ -13,24 +13,27 @@ const PLUS = 0x2b;
 const DOT = 0x2e;
 const ZERO = 0x30;
 
-/** Most digits of a decimal that is one exact double over another. */
+/** The maximum digits of a decimal that is the quotient of two exact doubles. */
 const EXACT_DIGITS = 15;
 /** Numbers below this are printed digit by digit. */
 const PLAIN_LIMIT = 2 ** 52;
 const MOST_SMALL = 0x3fff_ffff;
-/** Decimals whose digits make an integer below this are printed by dividing. */
+/** A decimal is printed by division if its digits form an integer below this. */
 const SHORT_LIMIT = 1e15;
-/** Most digits behind the point of these: Redis writes longer ones with an exponent now and then. */
+/** The maximum decimal places on the fast path. Redis sometimes prints longer decimals with an exponent. */
 const SHORT_PLACES = 6;
 const POWERS_OF_TEN = new Float64Array(EXACT_DIGITS + 1);
 for (let power = 0; power <= EXACT_DIGITS; power++) POWERS_OF_TEN[power] = 10 ** power;
 
-/** No text that {@link writeDouble} writes is longer. */
+/** The maximum length of the text that {@link writeDouble} writes. */
 export const DOUBLE_BYTES = 32;
 
 const reversed = new Uint8Array(DOUBLE_BYTES);
 
-/** bytes[start, end) as a double when it is a plain decimal of at most 15 digits; else NaN: read it as text. */
+/**
+ * Parses bytes[start, end) if it is a plain decimal of at most 15 digits. Otherwise returns NaN, and the caller must
+ * parse it as text.
+ */
 export function parseShortDecimal(bytes: Uint8Array, start: number, end: number): number {
   let at = start;
   const first = at < end ? bytes[at] : 0;
@@ -55,10 +58,10 @@ export function parseShortDecimal(bytes: Uint8Array, start: number, end: number)
   return first === MINUS ? -value : value;
 }
 
-/** Writes `value` as Redis 7.2 prints it from `out[at]` on; returns where it ends. */
+/** Writes `value` in the Redis 7.2 format starting at `out[at]`, and returns the end offset. */
 export function writeDouble(out: Uint8Array, at: number, value: number): number {
   const magnitude = value < 0 ? -value : value;
-  // also -0, infinities and NaN go the long way
+  // -0, infinities and NaN also take the slow path.
   if (!(magnitude < PLAIN_LIMIT) || (value === 0 && 1 / value < 0)) {
     return writeText(out, at, formatDouble(value));
   }
@@ -82,7 +85,7 @@ function writeMinus(out: Uint8Array, at: number): number {
 
 /** Writes the integer `digits` with a point before its last `places` digits. */
 function writeDigits(out: Uint8Array, at: number, digits: number, places: number): number {
-  // at least one digit stands before the point
+  // Write at least one digit before the decimal point.
   const least = places > 0 ? places + 2 : 1;
   let count = 0;
   let rest = digits;
@@ -92,7 +95,7 @@ function writeDigits(out: Uint8Array, at: number, digits: number, places: number
     reversed[count++] = ZERO + rest - quotient * 10;
     rest = quotient;
   }
-  // small integers are divided faster
+  // Division is faster on small integers.
   for (let small = rest | 0; small > 0 || count < least; ) {
     if (count === places && places > 0) reversed[count++] = DOT;
     const quotient = (small / 10) | 0;

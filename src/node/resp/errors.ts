@@ -1,6 +1,7 @@
 /**
- * Every error that a client can get, with Redis' exact text (7.2), in one place. Without the leading `-`
- * and the line end: {@link ReplyWriter.error} adds those. Entries that are functions take what the text names.
+ * All error replies that a client can receive. Errors that Redis also has use its exact text (7.2). The texts exclude
+ * the leading `-` and the CRLF, which {@link ReplyWriter.error} adds. Entries that are functions take the values that
+ * the text includes.
  */
 export const ERRORS = {
   // General
@@ -84,7 +85,7 @@ export const ERRORS = {
   numKeysNotPositive: 'ERR numkeys should be greater than 0',
   countNotPositive: 'ERR count should be greater than 0',
   moreKeysThanArguments: "ERR Number of keys can't be greater than number of args",
-  /** Redis has no such limit: it gathers until memory ends. */
+  /** Redis has no such limit; it builds the result until memory runs out. */
   resultTooLarge:
     'ERR result exceeds maximum allowed size; work on smaller parts or give the member more memory',
 
@@ -199,7 +200,7 @@ export const ERRORS = {
   noLfuPolicy:
     'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.',
 
-  // Libraries of functions
+  // Function libraries
   libraryWithoutMetadata: 'ERR Missing library metadata',
   badLibraryMetadata: 'ERR Invalid library metadata',
   badLibraryValue: (value: string): string => `ERR Invalid metadata value given: ${value}`,
@@ -209,7 +210,7 @@ export const ERRORS = {
     'ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long',
   noSuchEngine: (engine: string): string => `ERR Engine '${engine}' not found`,
   libraryExists: (name: string): string => `ERR Library '${name}' already exists`,
-  /** The same of a library that is restored. */
+  /** The same error, with the text of FUNCTION RESTORE. */
   restoredLibraryExists: (name: string): string => `ERR Library ${name} already exists`,
   functionExists: (name: string): string => `ERR Function ${name} already exists`,
   noFunctionsRegistered: 'ERR No functions registered',
@@ -259,7 +260,7 @@ export const ERRORS = {
   writingScriptReadOnly: 'ERR Can not execute a script with write flag using *_ro command.',
   scriptOutOfMemory:
     "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'",
-  // What redis.call answers
+  // Errors of redis.call
   unknownToScript: 'ERR Unknown Redis command called from script',
   scriptArity: 'ERR Wrong number of args calling Redis command from script',
   notFromScript: 'ERR This Redis command is not allowed from script',
@@ -285,16 +286,15 @@ export const ERRORS = {
   // Server and cluster
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
   notAllowedInCluster: (name: string): string => `ERR ${name} is not allowed in cluster mode`,
-  /** Redis has no such limit: there an element costs the log nothing but itself. */
   noMemoryToProxy:
     'ERR max number of clients reached: this replica has no memory for another proxied connection; connect to the primary',
   tooManyForKey:
     'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
   outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
-  /** With the prefix that clients know for "no more writes for now". */
+  /** Uses the OOM prefix, which clients already treat as "no more writes for now". */
   diskFull:
     'OOM command not allowed: too few disks of the transaction log have room. Reads and deletes go on.',
-  /** As Redis' min-replicas-max-lag: too much is acknowledged that too few have. */
+  /** Similar to Redis' min-replicas-max-lag: acknowledged writes have been waiting too long to reach a majority. */
   lossBound:
     'NOREPLICAS Writes are refused until older ones are on disk in a majority: async-loss-bound-ms is reached.',
   readOnlyReplica: "READONLY You can't write against a read only replica.",
@@ -377,7 +377,7 @@ export const ERRORS = {
   noProtocol: 'NOPROTO unsupported protocol version',
   protocolNotInteger: 'ERR Protocol version is not an integer or out of range',
 
-  // Commands that block
+  // Blocking commands
   timeoutNotInteger: 'ERR timeout is not an integer or out of range',
   pauseMode: 'ERR CLIENT PAUSE mode must be WRITE or ALL',
   timeoutNotFloat: 'ERR timeout is not a float or out of range',
@@ -426,12 +426,12 @@ export const PROTOCOL_ERRORS = {
   expectedDollar: (got: string): string => `ERR Protocol error: expected '$', got '${got}'`,
   invalidBulk: 'ERR Protocol error: invalid bulk length',
   unauthenticatedBulk: 'ERR Protocol error: unauthenticated bulk length',
-  /** Redis closes without a word here (client-query-buffer-limit); we say why. */
+  /** Redis closes the connection without a reply here (client-query-buffer-limit). Holdfast reports the reason. */
   requestTooBig:
     'ERR Protocol error: request exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
 } as const;
 
-/** Refusals by the memory budget. Each names the limit and the fix; sizes are in bytes. */
+/** Errors for exceeding the memory budget. Each names the limit and the fix. Sizes are in bytes. */
 export const MEMORY_ERRORS = {
   string: (limit: number): string =>
     `ERR string exceeds maximum allowed size (${limit} bytes on a member of this size); split the value or give the member more memory`,

@@ -1,7 +1,7 @@
 /**
- * Inline commands: a line of words, with Redis' quoting rules (sds.c: sdssplitargs). Words in double quotes
- * know \n \r \t \b \a \xHH and \ before any other character; in single quotes only \'. A closing quote must
- * be followed by a space or the end.
+ * Splits an inline command (one line of space-separated words) into arguments, with Redis' quoting rules (sds.c:
+ * sdssplitargs). Double quotes support \n \r \t \b \a \xHH and \ before any other character. Single quotes support only
+ * \'. A closing quote must be followed by a space or the end of the line.
  */
 import type { Arguments } from './arguments.ts';
 
@@ -18,8 +18,8 @@ const ESCAPES = new Map<number, number>([
 ]);
 
 /**
- * Splits bytes[start, end) into `args`, which get a buffer of their own. False when quotes are unbalanced.
- * A line of nothing but spaces gives no arguments.
+ * Splits bytes[start, end) into `args`, which get their own buffer. Returns false if quotes are unbalanced. A line with
+ * only whitespace has no arguments.
  */
 export function splitInline(
   bytes: Uint8Array,
@@ -27,7 +27,7 @@ export function splitInline(
   end: number,
   args: Arguments,
 ): boolean {
-  // Words never grow when their quotes are taken off.
+  // Removing quotes never makes a word longer.
   const out = new Uint8Array(end - start);
   args.reset(out);
   const splitter = new InlineSplitter(bytes, start, end, out);
@@ -75,7 +75,10 @@ class InlineSplitter {
     return 'word';
   }
 
-  /** Appends up to the closing `quote`; false when it is missing or not followed by a space or the end. */
+  /**
+   * Appends the text up to the closing `quote`. Returns false if the quote is missing or is not followed by a space or
+   * the end.
+   */
   #quoted(quote: number): boolean {
     const bytes = this.#bytes;
     while (this.#at < this.#end) {
@@ -92,7 +95,7 @@ class InlineSplitter {
     return false;
   }
 
-  /** Appends what the escape means whose backslash has been read; there is at least one byte after it. */
+  /** Decodes and appends the escape whose backslash was just read. At least one byte must follow it. */
   #escape(): void {
     const bytes = this.#bytes;
     const byte = bytes[this.#at++];

@@ -4,7 +4,7 @@ import { addInt64, formatDouble, INT64_MAX, INT64_MIN, parseDouble, parseInt64 }
 
 const parse = (text: string) => parseInt64(fromLatin1(text), 0, text.length);
 
-test('integers are read as string2ll reads them', () => {
+test('integers are parsed like string2ll', () => {
   for (const good of [0, 1, -1, 42, 999999999999999, -999999999999999, 9007199254740991]) {
     expect(parse(String(good))).toBe(good);
   }
@@ -33,7 +33,7 @@ test('integers are read as string2ll reads them', () => {
   }
 });
 
-test('sums beyond 64 bits are refused, sums beyond 2^53 exact', () => {
+test('sums beyond 64 bits are rejected, and sums beyond 2^53 are exact', () => {
   expect(addInt64(1, 2)).toBe(3);
   expect(addInt64(Number.MAX_SAFE_INTEGER, 1)).toBe(9007199254740992n);
   expect(addInt64(9007199254740992n, -1)).toBe(Number.MAX_SAFE_INTEGER);
@@ -42,7 +42,7 @@ test('sums beyond 64 bits are refused, sums beyond 2^53 exact', () => {
   expect(addInt64(INT64_MIN, INT64_MAX)).toBe(-1);
 });
 
-test('doubles are read as strtod reads them', () => {
+test('doubles are parsed like strtod', () => {
   const good: [string, number][] = [
     ['1', 1],
     ['-1.5', -1.5],

@@ -1,6 +1,6 @@
 /**
- * Numbers as clients write them, by Redis' own rules (util.c: string2ll, string2d, ll2string).
- * A 64-bit integer is a `number` where that is exact and a `bigint` beyond.
+ * Parses and formats integers and doubles with Redis' rules (util.c: string2ll, string2d, ll2string). A 64-bit integer
+ * is a `number` if that is exact and a `bigint` otherwise.
  */
 
 /** A signed 64-bit integer: a number within ±(2^53 - 1), a bigint outside. */
@@ -69,19 +69,19 @@ const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]*)\.?([0-9a-fA-F]*)(?:[pP]([+-]?\d
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * A double as string2d takes it (what strtod takes, the whole text, neither NaN nor out of range), or
- * undefined. Hexadecimal forms and `inf` are allowed, as there.
+ * Parses a double like string2d: the whole text must be valid for strtod, and must be neither NaN nor out of range.
+ * Hexadecimal forms and `inf` are allowed. Returns undefined if the text is invalid.
  */
 export function parseDouble(text: string): number | undefined {
   const value = parseAnyDouble(text);
   if (Number.isNaN(value)) return undefined;
-  // out of range, unless the text says so itself
+  // An infinite or zero result means overflow or underflow, unless the text itself is infinity or zero.
   if (!Number.isFinite(value) && !INFINITE.test(text)) return undefined;
   if (value === 0 && DECIMAL.test(text) && /[1-9]/.test(text.split(/e/i, 1)[0])) return undefined;
   return value;
 }
 
-/** A double as strtod takes it, the whole text, or NaN: what is out of range becomes infinite or 0. */
+/** Parses the whole text like strtod, or returns NaN. Out-of-range values become infinite or 0. */
 export function parseAnyDouble(text: string): number {
   if (DECIMAL.test(text)) return Number(text);
   const infinite = INFINITE.exec(text);
@@ -98,8 +98,8 @@ export function parseAnyDouble(text: string): number {
 const PLAIN_INTEGERS = 2 ** 62;
 
 /**
- * A double as Redis 7.2 prints it (RESP3 `,` or a RESP2 bulk): the shortest digits that read back, in the
- * layout of its fpconv library.
+ * Formats a double as Redis 7.2 does (for RESP3 `,` or a RESP2 bulk string): the shortest digits that round-trip, in
+ * the layout of its fpconv library.
  */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return 'nan';
@@ -122,7 +122,7 @@ export function formatDouble(value: number): string {
   return `${sign}${mantissa}e${exponent < 0 ? '-' : '+'}${Math.abs(exponent)}`;
 }
 
-/** A finite or infinite double as C prints it by `%.17g`: all its digits, where Redis has kept to that. */
+/** Formats a finite or infinite double like `%.17g` in C, for the replies in which Redis still uses that format. */
 export function formatSeventeenDigits(value: number): string {
   if (!Number.isFinite(value) || value === 0) return formatDouble(value);
   const sign = value < 0 ? '-' : '';

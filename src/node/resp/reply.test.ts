@@ -51,7 +51,7 @@ for (const [name, write, resp2, resp3] of CASES) {
   });
 }
 
-test('an aggregate counted afterwards is the same as one counted before', () => {
+test('inserting an aggregate header afterward gives the same bytes as writing it first', () => {
   const write = (r: ReplyWriter): void => {
     r.ok();
     const at = r.beginArray();
@@ -74,7 +74,7 @@ test('an aggregate counted afterwards is the same as one counted before', () => 
   expect(written(3, write)).toBe(written(3, expected));
 });
 
-test('what was written can be cut at either end, and a large buffer is given back', () => {
+test('written bytes can be removed from either end, and a large buffer is freed', () => {
   const reply = new ReplyWriter();
   reply.bulk(new Uint8Array(100_000));
   reply.discardFront(100_000);
@@ -86,7 +86,7 @@ test('what was written can be cut at either end, and a large buffer is given bac
   expect(reply.bytes.length).toBeLessThan(1000);
 });
 
-test('W9: a writer stops at its limit and says so', () => {
+test('W9: a writer stops at its limit and reports the overflow', () => {
   const reply = new ReplyWriter(1000);
   for (let i = 0; i < 9; i++) reply.bulk(new Uint8Array(90));
   expect(reply.overflowed).toBe(false);
@@ -97,7 +97,7 @@ test('W9: a writer stops at its limit and says so', () => {
   expect(reply.bytes.length).toBeLessThanOrEqual(1000);
 });
 
-test('a reply that was large gives its memory back when it has been sent', () => {
+test('the buffer of a large reply is freed after it has been sent', () => {
   const reply = new ReplyWriter();
   reply.bulk(new Uint8Array(9_000_000), 0, 9_000_000);
   const { buffer } = reply.bytes;

@@ -1,8 +1,9 @@
 /**
- * Writes replies in RESP2 or RESP3 into one growing buffer: `bytes[0, length)` is what has been written and
- * not been taken yet. Nothing is checked for balance: who opens an array of n writes n replies after it.
+ * Encodes RESP2 or RESP3 replies into one growing buffer. `bytes[0, length)` holds the output that has not been
+ * consumed yet. Aggregates are not validated: a caller that writes an array header for n elements must then write n
+ * replies.
  *
- * It is kept for long, so it gives memory back when it has been emptied after a large reply.
+ * A writer is long-lived, so it frees its buffer when it is emptied after a large reply.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { discardLarge, utf8 } from '#base/bytes.ts';
@@ -22,18 +23,18 @@ const GREATER = 0x3e;
 const COMMA = 0x2c;
 
 const ZERO = 0x30;
-/** Several bytes as one number, the first one highest. */
+/** Byte sequences packed into big-endian integers. */
 const CR_LF = 0x0d0a;
 const OK_CR = 0x2b4f4b0d;
 
 const INITIAL_BYTES = 256;
 /** A larger buffer is dropped when it has been emptied. */
 const KEPT_BYTES = 16 * 1024;
-/** Replies that wait on one connection never take more than this (rule W9). */
+/** The maximum size of the unsent replies of one connection (rule W9). */
 const MOST_BYTES = 1024 * 1024 * 1024;
 /** Beyond this the buffer grows in larger steps: untouched pages take no memory, but each copy does. */
 const LARGE_BYTES = 4 * 1024 * 1024;
-/** Room for a type byte, 20 digits and a line end. */
+/** Space for a type byte, 20 digits and a CRLF. */
 const HEADER_BYTES = 24;
 
 /** Fewer bytes than this are copied one by one. */
@@ -66,21 +67,21 @@ export class ReplyWriter {
     this.#keptBytes = keptBytes;
   }
 
-  /** Of {@link bytes}. */
+  /** A view of {@link bytes}. */
   get view(): DataView {
     return this.#view;
   }
 
-  /** Forgets everything written. */
+  /** Discards everything written. */
   clear(): void {
     this.length = 0;
     this.overflowed = false;
     if (this.bytes.length > this.#keptBytes) this.#use(new Uint8Array(INITIAL_BYTES));
   }
 
-  /** Takes back what was written after `length` had this value. */
+  /** Discards everything after the first `length` bytes. */
   truncate(length: number): void {
-    invariant(length >= 0 && length <= this.length, 'truncate() goes back');
+    invariant(length >= 0 && length <= this.length, 'truncate() cannot extend the buffer');
     this.length = length;
   }
 
@@ -90,9 +91,9 @@ export class ReplyWriter {
     this.error(text);
   }
 
-  /** Drops the first `count` bytes: they have been sent. */
+  /** Drops the first `count` bytes after they have been sent. */
   discardFront(count: number): void {
-    invariant(count >= 0 && count <= this.length, 'discardFront() takes what was written');
+    invariant(count >= 0 && count <= this.length, 'discardFront() drops only written bytes');
     if (count === this.length) {
       this.clear();
       return;
@@ -111,12 +112,12 @@ export class ReplyWriter {
     return bytes.subarray(from, length);
   }
 
-  /** A copy of what was written from `start` to `end`. */
+  /** Returns a copy of the written bytes from `start` to `end`. */
   copy(start = 0, end = this.length): Uint8Array {
     return this.bytes.slice(start, end);
   }
 
-  /** Appends bytes that are RESP already. */
+  /** Appends bytes that are already RESP-encoded. */
   raw(source: Uint8Array, start = 0, end = source.length): void {
     const count = end - start;
     if (!this.#reserve(count)) return;
@@ -137,9 +138,9 @@ export class ReplyWriter {
     this.#ascii(`+${text}\r\n`);
   }
 
-  /** An error: a text of ERRORS (or one like it). Line ends inside become spaces, as in Redis. */
+  /** Writes an error, usually from ERRORS. Line breaks in the text become spaces, as in Redis. */
   error(text: string): void {
-    // without a temporary buffer, which a flood of refused commands would turn into garbage
+    // Avoid a temporary buffer, because a flood of rejected commands would create a lot of garbage.
     if (PRINTABLE_ASCII.test(text)) {
       this.#ascii('-');
       this.#ascii(text);
@@ -165,7 +166,7 @@ export class ReplyWriter {
     this.#lineEnd();
   }
 
-  /** The bytes at a position (of the keyspace) as a bulk string. */
+  /** Writes a byte range of the keyspace as a bulk string. */
   bulkRange(range: ByteRange): void {
     const { start } = range;
     const count = range.end - start;
@@ -183,7 +184,7 @@ export class ReplyWriter {
     this.bulk(utf8(text));
   }
 
-  /** A string of one character a byte as a bulk string. */
+  /** Writes a string with one character per byte as a bulk string. */
   bulkLatin1(text: string): void {
     if (!this.#reserve(HEADER_BYTES + text.length)) return;
     this.#header(DOLLAR, text.length);
@@ -237,7 +238,7 @@ export class ReplyWriter {
       bytes[at] = COMMA;
       end = writeDouble(bytes, at + 1, value);
     } else {
-      // behind a header for one digit, which nearly always suffices
+      // Assume a header with a one-digit length, which is almost always enough.
       end = writeDouble(bytes, at + 4, value);
       const length = end - at - 4;
       let to = at;
@@ -255,7 +256,7 @@ export class ReplyWriter {
     this.length = end;
   }
 
-  /** A double below 10^21 as Redis prints long ones: 17 digits behind the point, without the last zeros. */
+  /** Writes a double below 10^21 as Redis prints long doubles: 17 decimal places, without trailing zeros. */
   longDouble(value: number): void {
     const text = value.toFixed(17).replace(/\.?0+$/, '');
     const shown = text === '-0' ? '0' : text;
@@ -263,7 +264,7 @@ export class ReplyWriter {
     else this.bulkLatin1(shown);
   }
 
-  /** A truth value: `#t` and `#f` or, in RESP2, 1 and 0. */
+  /** A boolean: `#t` or `#f`, or 1 or 0 in RESP2. */
   boolean(value: boolean): void {
     if (this.protocol === 3) this.#ascii(value ? '#t\r\n' : '#f\r\n');
     else this.integer(value ? 1 : 0);
@@ -289,25 +290,25 @@ export class ReplyWriter {
   }
 
   /**
-   * An aggregate whose count is not known yet: write its replies after this and then call
-   * {@link endArray} with the position that this returns.
+   * Begins an aggregate whose count is not known yet. Write its elements, then call {@link endArray} with the returned
+   * position.
    */
   beginArray(): number {
     return this.length;
   }
 
-  /** Puts the header of an array of `count` before everything written since {@link beginArray}. */
+  /** Inserts an array header for `count` elements before everything written since {@link beginArray}. */
   endArray(at: number, count: number): void {
     this.#insertHeader(at, STAR, count);
   }
 
-  /** As {@link endArray}: a map of `count` pairs (RESP2: an array of twice as many). */
+  /** Like {@link endArray}, for a map of `count` pairs (in RESP2, an array of twice as many elements). */
   endMap(at: number, count: number): void {
     if (this.protocol === 3) this.#insertHeader(at, PERCENT, count);
     else this.#insertHeader(at, STAR, count * 2);
   }
 
-  /** Puts the digits of `value`, as a bulk string, before everything written since position `at`. */
+  /** Inserts `value` as a bulk string before everything written since position `at`. */
   insertBulkInteger(at: number, value: Int64): void {
     const end = this.length;
     this.bulkInteger(value);
@@ -320,12 +321,12 @@ export class ReplyWriter {
     this.moveBefore(at, end);
   }
 
-  /** Moves what has been written from `end` on to `at`, before what stands there. */
+  /** Moves the bytes written from `end` onward to position `at`, before the bytes that are there. */
   moveBefore(at: number, end: number): void {
     if (this.overflowed) return;
     const count = this.length - end;
     const { bytes } = this;
-    // headers are short: they are put aside without an allocation
+    // Headers are short, so they fit in the scratch buffer without an allocation.
     const moved = count <= aside.length ? aside : new Uint8Array(count);
     for (let i = 0; i < count; i++) moved[i] = bytes[end + i];
     bytes.copyWithin(at + count, at, end);
@@ -336,7 +337,7 @@ export class ReplyWriter {
     if (this.#reserve(HEADER_BYTES)) this.#header(type, count);
   }
 
-  /** `type`, the digits of `value`, from 0 on, and a line end; there is room for {@link HEADER_BYTES}. */
+  /** Writes `type`, the digits of a non-negative `value` and a CRLF. {@link HEADER_BYTES} must be reserved. */
   #header(type: number, value: number): void {
     const view = this.#view;
     const at = this.length;
@@ -353,7 +354,7 @@ export class ReplyWriter {
     }
   }
 
-  /** The same with any integer. */
+  /** Like `#header`, for any integer. */
   #anyHeader(type: number, value: Int64): void {
     const { bytes } = this;
     let to = this.length;
@@ -369,14 +370,14 @@ export class ReplyWriter {
     this.length = to + 2;
   }
 
-  /** Appends source[start, end), for which there is room. */
+  /** Appends source[start, end). The space must be reserved. */
   #put(source: Uint8Array, start: number, end: number): void {
     const to = this.length;
     if (end - start < SHORT_BYTES) {
       const { bytes } = this;
       for (let from = start, at = to; from < end; from++, at++) bytes[at] = source[from];
     } else if (end - start === source.length) {
-      // an array of its own, asked for once: it needs no view
+      // The source is a whole array that is used once, so do not create a view for it.
       this.bytes.set(source, to);
     } else {
       copyBytes(this.#view, to, viewOf(source), start, end - start);
@@ -384,7 +385,7 @@ export class ReplyWriter {
     this.length = to + end - start;
   }
 
-  /** Appends a line end, for which there is room. */
+  /** Appends a CRLF. The space must be reserved. */
   #lineEnd(): void {
     const { bytes, length } = this;
     bytes[length] = CR;
@@ -401,7 +402,7 @@ export class ReplyWriter {
     this.length = to;
   }
 
-  /** Makes room; false when that is not allowed. */
+  /** Ensures capacity for `count` more bytes. Returns false if that would exceed the limit. */
   #reserve(count: number): boolean {
     return this.length + count <= this.bytes.length && !this.overflowed
       ? true
@@ -430,7 +431,7 @@ export class ReplyWriter {
   }
 }
 
-/** Writes the decimal digits of `value`, below {@link SMALL_LIMIT}; returns where they end. */
+/** Writes the decimal digits of `value`, which must be below {@link SMALL_LIMIT}, and returns the end offset. */
 function putDigits(bytes: Uint8Array, at: number, value: number): number {
   if (value < 10) {
     bytes[at] = ZERO + value;

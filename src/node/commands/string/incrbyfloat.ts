@@ -1,4 +1,7 @@
-/** INCRBYFLOAT: adds a fraction; see data/long-double.ts. */
+/**
+ * Implements INCRBYFLOAT, which adds a floating-point amount to the number stored at a key. The arithmetic is in
+ * data/long-double.ts.
+ */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -42,7 +45,7 @@ export const incrbyfloat: CommandSpec = {
   arity: 3,
   group: 'string',
   since: '2.6.0',
-  summary: 'Adds to a number with decimals; none counts as 0.',
+  summary: 'Adds a floating-point amount to the number stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

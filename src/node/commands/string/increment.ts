@@ -1,4 +1,4 @@
-/** What INCR, DECR, INCRBY and DECRBY have in common. */
+/** Shared implementation of INCR, DECR, INCRBY and DECRBY, which add to the integer stored at a key. */
 import { putInteger } from '#node/commands/integer-text.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
@@ -6,7 +6,7 @@ import { ERRORS } from '#node/resp/errors.ts';
 import { addInt64, type Int64, parseInt64 } from '#node/resp/number.ts';
 import { findString } from './find-string.ts';
 
-/** Adds `by` to the number that the key of argument 1 holds (0 when it is not there) and replies with it. */
+/** Adds `by` to the integer in the key in argument 1 (0 if the key does not exist) and replies with the result. */
 export function increment(context: CommandContext, by: Int64): void {
   const { args, keyspace, reply } = context;
   const found = findString(context, 1);

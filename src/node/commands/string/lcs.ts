@@ -1,4 +1,4 @@
-/** LCS: the longest common subsequence of two strings. */
+/** Implements LCS, which finds the longest common subsequence of two strings. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { LONGEST_STRING_BYTES } from './size-limit.ts';
@@ -44,7 +44,7 @@ function run(context: CommandContext): void {
   else reply.bulk(common.bytes);
 }
 
-/** The string of argument `i`, empty when the key is not there; null when it is no string. */
+/** Returns the string of the key in argument `i`: empty if the key does not exist, or null if it has another type. */
 function viewOfString({ args, keyspace }: CommandContext, i: number): Uint8Array | null {
   const type = keyspace.find(args.bytes, args.start(i), args.end(i));
   if (type === 'none') return new Uint8Array(0);
@@ -53,7 +53,7 @@ function viewOfString({ args, keyspace }: CommandContext, i: number): Uint8Array
   return value.bytes.subarray(value.start, value.end);
 }
 
-/** null with the error written. */
+/** Parses the options. Writes an error and returns null if they are invalid. */
 function readOptions({ args, reply }: CommandContext): LcsOptions | null {
   const options = { lengthOnly: false, indexes: false, withLengths: false, leastLength: 0 };
   for (let i = 3; i < args.count; i++) {
@@ -103,8 +103,8 @@ export const lcs: CommandSpec = {
   arity: -3,
   group: 'string',
   since: '7.0.0',
-  summary: 'The longest subsequence of bytes that two strings share.',
-  complexity: 'O(N*M), N and M = their lengths',
+  summary: 'Returns the longest common subsequence of two strings, its length or its positions.',
+  complexity: 'O(N*M), N and M = lengths of the strings',
   flags: ['readonly'],
   categories: ['read', 'string'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 1, step: 1, limit: 0 } }],

@@ -1,4 +1,4 @@
-/** MGET: the values of several strings. */
+/** Implements MGET, which returns the strings stored at several keys. */
 import { countKeys } from '#node/commands/each-key.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { replyValue } from './find-string.ts';
@@ -21,7 +21,8 @@ export const mget: CommandSpec = {
   arity: -2,
   group: 'string',
   since: '1.0.0',
-  summary: 'The strings at several keys, null for any other.',
+  summary:
+    'Returns the strings stored at several keys, with null for each key that is missing or has another type.',
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
   categories: ['read', 'string'],

@@ -1,4 +1,4 @@
-/** MSET: sets several strings. */
+/** Implements MSET, which stores strings at several keys atomically. */
 import { countKeys } from '#node/commands/each-key.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
@@ -15,7 +15,7 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-/** Sets the key of argument `i` to the argument after it. */
+/** Sets the key in argument `i` to the next argument. */
 export function setPair(context: CommandContext, i: number): true {
   setToArgument(context, i, i + 1, 0);
   raise(context, 'set', i);
@@ -27,7 +27,7 @@ export const mset: CommandSpec = {
   arity: -3,
   group: 'string',
   since: '1.0.1',
-  summary: 'Puts strings at several keys at once.',
+  summary: 'Stores strings at several keys atomically.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],

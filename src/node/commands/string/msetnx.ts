@@ -1,4 +1,4 @@
-/** MSETNX: sets several strings if none of the keys is there. */
+/** Implements MSETNX, which stores strings at several keys if none of the keys exists. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { setPair } from './mset.ts';
@@ -24,7 +24,7 @@ export const msetnx: CommandSpec = {
   arity: -3,
   group: 'string',
   since: '1.0.1',
-  summary: 'Puts strings at several keys at once, if none of them is there.',
+  summary: 'Stores strings at several keys atomically if none of the keys exists.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],

@@ -1,4 +1,4 @@
-/** PSETEX: sets a string that expires after some milliseconds. */
+/** Implements PSETEX, which stores a string with a time to live in milliseconds. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
@@ -19,7 +19,7 @@ export const psetex: CommandSpec = {
   group: 'string',
   since: '2.6.0',
   deprecated: { since: '2.6.12', replacedBy: '`SET` with the `PX` argument' },
-  summary: 'Puts a string at a key for so many milliseconds.',
+  summary: 'Stores a string at a key with a time to live in milliseconds.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],

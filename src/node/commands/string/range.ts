@@ -1,9 +1,9 @@
-/** What GETRANGE and its old name SUBSTR do. */
+/** Shared implementation of GETRANGE and its old name SUBSTR, which return a byte range of a string. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 import { findString } from './find-string.ts';
 
-/** Replies with a part of a string, both ends included; negative offsets count from the end. */
+/** Replies with a byte range of a string. Both offsets are inclusive, and negative offsets count from the end. */
 export function replyRange(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   const first = args.clampedInteger(2);

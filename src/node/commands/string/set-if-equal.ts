@@ -1,4 +1,4 @@
-/** SET as it is since Valkey 8.1: with the condition `IFEQ value`. */
+/** Defines the variant of SET that accepts the `IFEQ value` condition, which Valkey 8.1 added. */
 import type { ArgumentDoc, CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { runSet, set } from './set.ts';
 

@@ -1,20 +1,20 @@
-/** The options of SET and GETEX (Redis: parseExtendedStringArgumentsOrReply). */
+/** Parses the options of SET and GETEX (Redis: parseExtendedStringArgumentsOrReply). */
 import { type TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 
 export interface SetOptions {
   condition: 'NX' | 'XX' | 'IFEQ' | null;
-  /** The argument that the old value must equal, with IFEQ. */
+  /** With IFEQ, the index of the argument that the old value must equal. */
   equalAt: number;
   get: boolean;
   keepExpiry: boolean;
   persist: boolean;
-  /** How argument `timeAt` is to be read; null when no time was given. */
+  /** The time option that argument `timeAt` belongs to, or null if no time was given. */
   timeForm: keyof typeof TIME_FORMS | null;
   timeAt: number;
 }
 
-/** What was read last. */
+/** The most recently parsed options. */
 const options: SetOptions = {
   condition: null,
   equalAt: 0,
@@ -25,7 +25,10 @@ const options: SetOptions = {
   timeAt: 0,
 };
 
-/** The options from argument `from` on, valid until the next call; null when the syntax is wrong. */
+/**
+ * Parses the options starting at argument `from`. Returns null on a syntax error. The result is valid until the next
+ * call.
+ */
 export function readSetOptions(
   args: Arguments,
   from: number,
@@ -76,7 +79,7 @@ function readPersist(args: Arguments, i: number): boolean {
   return true;
 }
 
-/** A time option may be repeated, the last one counts; two different ones exclude each other. */
+/** The same time option may be repeated, and the last value applies. Different time options are mutually exclusive. */
 function readTimeOption(args: Arguments, i: number): boolean {
   if (i + 1 >= args.count || options.keepExpiry || options.persist) return false;
   for (const form of TIME_OPTIONS) {

@@ -1,4 +1,4 @@
-/** SET: sets a string, with conditions and an expiry. */
+/** Implements SET, which stores a string at a key, with optional conditions and expiry. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec, KeyFlag } from '#node/commands/spec.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
@@ -11,7 +11,7 @@ function run(context: CommandContext): void {
   runSet(context, 'set');
 }
 
-/** `set with IFEQ` has that condition besides: the value is replaced if it equals another. */
+/** Runs SET. The form `set with IFEQ` also accepts IFEQ, which replaces the value only if it equals a given value. */
 export function runSet(context: CommandContext, form: 'set' | 'set with IFEQ'): void {
   const { args, keyspace, reply } = context;
   if (args.count === 3) {
@@ -71,7 +71,8 @@ export const set: CommandSpec = {
   arity: -3,
   group: 'string',
   since: '1.0.0',
-  summary: 'Puts a string at a key, whatever was there, with conditions and expiry.',
+  summary:
+    'Stores a string at a key, replacing a value of any type, with optional conditions and expiry.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],
@@ -81,7 +82,7 @@ export const set: CommandSpec = {
       flagsFor: keyFlags,
       begin: { index: 1 },
       find: { last: 0, step: 1, limit: 0 },
-      notes: 'read with GET alone',
+      notes: 'read only if GET is given',
     },
   ],
   scope: 'keys',

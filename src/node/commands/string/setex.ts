@@ -1,4 +1,4 @@
-/** SETEX: sets a string that expires after some seconds. */
+/** Implements SETEX, which stores a string with a time to live in seconds. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
@@ -19,7 +19,7 @@ export const setex: CommandSpec = {
   group: 'string',
   since: '2.0.0',
   deprecated: { since: '2.6.12', replacedBy: '`SET` with the `EX` argument' },
-  summary: 'Puts a string at a key for so many seconds.',
+  summary: 'Stores a string at a key with a time to live in seconds.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],

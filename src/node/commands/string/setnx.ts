@@ -1,4 +1,4 @@
-/** SETNX: sets a string if the key is not there. */
+/** Implements SETNX, which stores a string if the key does not exist. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { setToArgument } from './find-string.ts';
@@ -20,7 +20,7 @@ export const setnx: CommandSpec = {
   group: 'string',
   since: '1.0.0',
   deprecated: { since: '2.6.12', replacedBy: '`SET` with the `NX` argument' },
-  summary: 'Puts a string at a key that is not there yet.',
+  summary: 'Stores a string at a key if the key does not exist.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
   categories: ['string', 'write'],

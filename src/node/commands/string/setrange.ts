@@ -1,4 +1,4 @@
-/** SETRANGE: overwrites a part of a string. */
+/** Implements SETRANGE, which overwrites part of a string. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -34,8 +34,8 @@ export const setrange: CommandSpec = {
   arity: 4,
   group: 'string',
   since: '2.2.0',
-  summary: 'Writes over a string from a position on; a gap becomes zero bytes.',
-  complexity: 'O(N), N = bytes given and of a gap',
+  summary: 'Overwrites a string starting at an offset, filling any gap with zero bytes.',
+  complexity: 'O(N), N = bytes written, including any gap',
   flags: ['write', 'denyoom'],
   categories: ['string', 'write'],
   keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],

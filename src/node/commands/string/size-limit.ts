@@ -1,4 +1,4 @@
-/** The longest string, and the refusal of longer ones. */
+/** Enforces the maximum string length for commands that can extend a string. */
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
@@ -7,8 +7,8 @@ import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
 export const LONGEST_STRING_BYTES = 512 * 1024 * 1024;
 
 /**
- * May a string of `oldLength` bytes be written up to `end`? Returns false with the error written. The budget only
- * limits growth, so a string from a larger member can still be changed.
+ * Checks that a string of `oldLength` bytes may be written up to offset `end`. Writes an error and returns false
+ * otherwise. The memory budget limits only growth, so a string created on a larger member can still be changed.
  */
 export function sizeAllowed(context: CommandContext, end: number, oldLength: number): boolean {
   const { node, reply, session } = context;

@@ -4,16 +4,16 @@ import { Engine } from '#node/commands/testing/engine.ts';
 
 const NOW = 1_700_000_000_000;
 
-test('SET logs the time at which the key expires, not how long it lives', () => {
+test('SET logs an absolute expiry time, not a time to live', () => {
   const engine = new Engine();
   expect(engine.call('SET', 'k', 'v', 'EX', '10')).toBe('+OK\r\n');
   const effects = engine.keyspace.effects.copy();
-  // op, key length, key, flags, expiry
+  // The effect's layout is: op, key length, key, flags, expiry.
   expect(new ByteReader(effects, 4).float64()).toBe(NOW + 10_000);
   expect(engine.replica().digest()).toBe(engine.keyspace.digest());
 });
 
-test('W2: a refused write waits for the key that it read', () => {
+test('W2: the reply to a rejected write waits for the key that it read', () => {
   const engine = new Engine();
   const { keyspace } = engine;
   const refused: [string[], string][] = [
@@ -39,7 +39,7 @@ test('W2: a refused write waits for the key that it read', () => {
   expect(keyspace.awaitedBatch).toBe(0);
 });
 
-test('W1: an error found before the keyspace is read waits for nothing', () => {
+test('W1: an error found before the keyspace is read does not wait for a commit', () => {
   const engine = new Engine();
   engine.call('SET', 'k', 'v');
   for (const line of [
@@ -55,7 +55,7 @@ test('W1: an error found before the keyspace is read waits for nothing', () => {
   }
 });
 
-test('an increment keeps the expiry, SET takes it away, KEEPTTL keeps it', () => {
+test('increments and KEEPTTL keep the expiry, and a plain SET removes it', () => {
   const engine = new Engine();
   const expiry = (): string => engine.call('PEXPIRETIME', 'k');
   engine.call('SET', 'k', '1', 'PX', '500');
@@ -69,7 +69,7 @@ test('an increment keeps the expiry, SET takes it away, KEEPTTL keeps it', () =>
   expect(expiry()).toBe(':-1\r\n');
 });
 
-test('integers are counted exactly up to 64 bits', () => {
+test('increments are exact up to 64 bits', () => {
   const engine = new Engine();
   engine.call('SET', 'k', '9007199254740992');
   expect(engine.call('INCR', 'k')).toBe(':9007199254740993\r\n');
@@ -81,7 +81,7 @@ test('integers are counted exactly up to 64 bits', () => {
   );
 });
 
-test('LCS gives the runs from the end of the strings', () => {
+test('LCS lists the matching runs starting from the end of the strings', () => {
   const engine = new Engine();
   engine.reply.protocol = 3;
   engine.call('MSET', '{t}a', 'ohmytext', '{t}b', 'mynewtext');

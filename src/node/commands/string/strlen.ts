@@ -1,4 +1,4 @@
-/** STRLEN: the length of a string. */
+/** Implements STRLEN, which returns the length of a string. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from './find-string.ts';
 
@@ -14,7 +14,7 @@ export const strlen: CommandSpec = {
   arity: 2,
   group: 'string',
   since: '2.2.0',
-  summary: 'How many bytes a string has.',
+  summary: 'Returns the length in bytes of the string stored at a key.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   categories: ['read', 'string'],

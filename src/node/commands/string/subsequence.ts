@@ -1,6 +1,6 @@
 /**
- * The longest common subsequence of two byte strings, and the runs of it that are contiguous in both, found
- * and ordered as Redis does (t_string.c: lcsCommand), from the end of the strings to their start.
+ * Computes the longest common subsequence of two byte strings, and its runs that are contiguous in both. As in Redis
+ * (t_string.c: lcsCommand), the runs are found and ordered from the end of the strings to the start.
  */
 
 /** A run: a[aStart, aEnd] equals b[bStart, bEnd], ends included. */
@@ -17,7 +17,7 @@ export interface CommonSubsequence {
   readonly runs: readonly CommonRun[];
 }
 
-/** Size of Redis' table for strings of these lengths. The time that the search takes is proportional to it. */
+/** Returns the size of the table that Redis would allocate for these lengths. The search time is proportional to it. */
 export function redisTableBytes(aLength: number, bLength: number): number {
   return (aLength + 1) * (bLength + 1) * 4;
 }
@@ -62,7 +62,7 @@ export function longestCommonSubsequence(a: Uint8Array, b: Uint8Array): CommonSu
 /** The table has one bit for each pair of positions: set if the path back from there goes up (shortens `a`). */
 function fillTable(a: Uint8Array, b: Uint8Array): { goesUp: Uint8Array; length: number } {
   const goesUp = new Uint8Array(Math.ceil((a.length * b.length) / 8));
-  // the lengths of the common subsequences in the previous row, replaced from the left by those in this row
+  // Holds the subsequence lengths of the previous row, and is overwritten left to right with those of the current row.
   const row = new Uint32Array(b.length);
   let cell = 0;
   for (const byte of a) {

@@ -1,4 +1,4 @@
-/** SUBSTR: the old name of GETRANGE. */
+/** Implements SUBSTR, the old name of GETRANGE, which returns a byte range of a string. */
 import type { CommandSpec } from '#node/commands/spec.ts';
 import { replyRange } from './range.ts';
 
@@ -10,7 +10,7 @@ export const substr: CommandSpec = {
   group: 'string',
   since: '1.0.0',
   deprecated: { since: '2.0.0', replacedBy: '`GETRANGE`' },
-  summary: 'The old name of GETRANGE.',
+  summary: 'Returns the bytes of a string between two offsets, like GETRANGE.',
   complexity: 'O(N), N = bytes returned',
   flags: ['readonly'],
   categories: ['read', 'string'],

@@ -1,6 +1,6 @@
 /**
- * The smallest thing that runs commands: decoder, table, keyspace, replies; no session, no log. For tests of
- * commands, which touch the keyspace only, and for comparing them with a real Redis.
+ * A minimal command runner for tests: decoder, command table, keyspace and replies, without a session or a log. It is
+ * used to test commands that access only the keyspace, and to compare them with a real Redis.
  */
 import { latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -21,7 +21,7 @@ import { ReplyWriter } from '#node/resp/reply.ts';
 
 const index = new CommandIndex(COMMANDS);
 
-/** A port of which no command under test may touch more than `known`. */
+/** Returns a stub port that fails if a command accesses any property outside `known`. */
 function untouched(name: string, known: Readonly<Record<string, unknown>> = {}): object {
   return new Proxy(known, {
     get: (target, property) => {
@@ -35,7 +35,7 @@ function untouched(name: string, known: Readonly<Record<string, unknown>> = {}):
 export class Engine {
   readonly keyspace: Keyspace;
   readonly reply = new ReplyWriter();
-  /** Those of a large member. */
+  /** The limits of a large member. */
   limits: CommandLimits = {
     bulkBytes: 512 << 20,
     keyBytes: 512 << 20,
@@ -54,7 +54,7 @@ export class Engine {
     this.keyspace.nowMs = 1_700_000_000_000;
   }
 
-  /** Runs every command in `request` (RESP or inline) and returns the replies' bytes, one a character. */
+  /** Runs every command in `request` (RESP or inline) and returns the replies, one character per byte. */
   feed(request: Uint8Array): string {
     this.#decoder.feed(request, 0, request.length);
     for (;;) {
@@ -66,13 +66,13 @@ export class Engine {
     return this.#take();
   }
 
-  /** Runs one command and returns its reply's bytes, one a character. */
+  /** Runs one command and returns its reply, one character per byte. */
   call(...words: readonly (string | Uint8Array)[]): string {
     this.#run(Arguments.of(...words));
     return this.#take();
   }
 
-  /** A replica that has applied all that was logged. */
+  /** Returns a replica keyspace with all logged effects applied. */
   replica(): Keyspace {
     const replica = new Keyspace({ hashSeed: [3, 4] });
     replica.role = 'replica';

@@ -1,8 +1,8 @@
-/** Figures of a member that is none, for tests of the commands that show them. */
+/** Fake INFO data for tests of the commands that report it. */
 import type { InfoCommandStatistics, InfoData } from '#node/commands/server/info-data.ts';
 import { engineOf } from '#node/commands/server/version.ts';
 
-/** What a primary with one replica could say of itself. */
+/** Returns plausible data for a primary with one replica. */
 export function infoData(statistics: InfoCommandStatistics): InfoData {
   return {
     engine: engineOf('redis', '7.2'),

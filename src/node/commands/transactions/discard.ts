@@ -1,4 +1,4 @@
-/** DISCARD: forgets what MULTI queued, and WATCH. */
+/** Implements DISCARD, which drops the commands queued since MULTI and unwatches all keys. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -16,7 +16,7 @@ export const discard: CommandSpec = {
   arity: 1,
   group: 'transactions',
   since: '2.0.0',
-  summary: 'Drops what was queued since MULTI.',
+  summary: 'Drops the commands queued since MULTI and unwatches all keys.',
   complexity: 'O(N), N = queued commands',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   categories: ['transaction'],

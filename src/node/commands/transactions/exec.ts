@@ -1,4 +1,4 @@
-/** EXEC: runs what MULTI queued as one unit (rule W4). */
+/** Implements EXEC, which runs the commands queued since MULTI as one execution unit (rule W4). */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -12,8 +12,8 @@ export const exec: CommandSpec = {
   arity: 1,
   group: 'transactions',
   since: '1.2.0',
-  summary: 'Runs what was queued since MULTI as one unit.',
-  complexity: 'the sum of its commands',
+  summary: 'Runs the commands queued since MULTI atomically.',
+  complexity: 'the sum of the queued commands',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   categories: ['transaction'],
   keys: [],

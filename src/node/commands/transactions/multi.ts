@@ -1,4 +1,4 @@
-/** MULTI: what follows is queued until EXEC. */
+/** Implements MULTI, which starts a transaction: the following commands are queued until EXEC. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
@@ -16,7 +16,7 @@ export const multi: CommandSpec = {
   arity: 1,
   group: 'transactions',
   since: '1.2.0',
-  summary: 'Queues the commands that follow until EXEC.',
+  summary: 'Begins a transaction, in which commands are queued until EXEC.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   categories: ['transaction'],

@@ -1,4 +1,4 @@
-/** UNWATCH: forgets the watched keys. */
+/** Implements UNWATCH, which stops watching all keys. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,7 +11,7 @@ export const unwatch: CommandSpec = {
   arity: 1,
   group: 'transactions',
   since: '2.2.0',
-  summary: 'Ends all WATCHes of this connection.',
+  summary: 'Stops watching all keys that this connection watches.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   categories: ['transaction'],

@@ -1,4 +1,4 @@
-/** WATCH: EXEC will run nothing if one of these keys changes before it. */
+/** Implements WATCH, which makes the next EXEC abort if one of the given keys changes first. */
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -19,7 +19,7 @@ export const watch: CommandSpec = {
   arity: -2,
   group: 'transactions',
   since: '2.2.0',
-  summary: 'Lets the next EXEC run only if these keys stay as they are.',
+  summary: 'Makes the next EXEC abort if any of the given keys changes first.',
   complexity: 'O(1) a key',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   categories: ['transaction'],
