@@ -25,8 +25,8 @@ export function copyBytes(
     copyLong(toView, to, fromView, from, count);
     return;
   }
-  // The last eight bytes cover the remainder of the loop. They are read first, before the loop can overwrite them. `|
-  // 0` avoids an overflow check.
+  // The last eight bytes cover the remainder of the loop. They are read first, before the loop can overwrite them.
+  // `| 0` avoids an overflow check.
   const last = count - 8;
   const tail = fromView.getBigUint64((from + last) | 0, true);
   for (let i = 0; i < last; i += 8) {
