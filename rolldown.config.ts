@@ -1,6 +1,7 @@
 /**
- * `npm run build`: writes the programs to dist/ as JavaScript, which is what the package and the image run. Node strips
- * no types below `node_modules`, and loads a few large files in less than half the time of some hundred small ones.
+ * Configures `npm run build`, which bundles the programs into dist/ as JavaScript for the npm package and the image.
+ * Node does not strip types below `node_modules`, and it loads a few large files in less than half the time of several
+ * hundred small ones.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,10 +10,13 @@ import { withConstantFunctions } from './tools/build/constant-functions.ts';
 import { pathPattern, requireModules } from './tools/build/hot-modules.ts';
 import { withPlainFields } from './tools/build/plain-fields.ts';
 
-/** Shares no file with others: what comes from another module is looked up at each use, and is no constant to V8. */
+/**
+ * The member program shares no chunk with the others, because V8 looks up an imported binding at each use instead of
+ * treating it as a constant.
+ */
 const MEMBER = 'node/main';
 
-/** The modules that every command passes through. Their classes get plain fields. */
+/** The modules that every command passes through. The build rewrites their classes to use plain fields. */
 const HOT_MODULES = [
   'base',
   'node/commands',
@@ -26,7 +30,7 @@ const HOT_MODULES = [
   'node/snapshot',
 ];
 
-/** Files that keep their place, because something finds them or their neighbours by it. */
+/** Entry points that keep their path in dist/, because they or files next to them are located by path. */
 const PROGRAMS = [
   'backup/main',
   'cli/main',
@@ -37,13 +41,16 @@ const PROGRAMS = [
   'local/exit-with-parent',
 ];
 
-/** Must run before a package is loaded: a file of its own does, while what stands in the same file runs after it. */
+/**
+ * Files that must run before a package is loaded. They need their own chunk, because code in a chunk runs after the
+ * chunk's imports.
+ */
 const BEFORE_PACKAGES = ['operator/pki/reflection'];
 
-/** Files that are taken over as they are. */
+/** Files that are copied unchanged. */
 const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt'];
 
-/** Lets `#node/main.ts` name the same program as in the sources. */
+/** The package.json of dist/, which resolves `#node/main.ts` to the same program as in the sources. */
 const PACKAGE = {
   type: 'module',
   imports: {
@@ -55,12 +62,18 @@ const PACKAGE = {
   },
 };
 
-/** As it may stand in a string, a template or a regular expression; programs have such characters nowhere else. */
+/**
+ * Returns an escape that is valid in a string, a template or a regular expression. Non-ASCII characters appear nowhere
+ * else in the programs.
+ */
 function escape(unit: string): string {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
-/** V8 keeps the text of a program for good, with two bytes for each character if one of them needs them. */
+/**
+ * Escapes non-ASCII characters. V8 keeps a program's source in memory, and uses two bytes for every character if any
+ * character needs two.
+ */
 const narrowText: Plugin = {
   name: 'one byte for each character',
   generateBundle(_, bundle) {
@@ -95,7 +108,7 @@ const assets: Plugin = {
   },
 };
 
-/** The builds that write all programs into the folder `dir`, to be run in this order. */
+/** Returns the builds that write all programs into `dir`. They must run in this order. */
 export function buildsInto(dir: string): BuildOptions[] {
   const of = (names: readonly string[]): BuildOptions => ({
     input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),

@@ -76,7 +76,7 @@ test('a descriptor survives encoding, and equal bytes mean equal descriptors', (
   }
 });
 
-test('bytes that are cut off or changed never decode to something out of bounds', () => {
+test('truncated or corrupt bytes never decode to out-of-range slots', () => {
   const random = new Prng(seed);
   for (let round = 0; round < 1000; round++) {
     const bytes = descriptorBytes(randomDescriptor(random));
@@ -87,7 +87,7 @@ test('bytes that are cut off or changed never decode to something out of bounds'
   }
 });
 
-/** `fine` when `bytes` decode to what is within bounds, or fail with a code of ours. */
+/** Returns `fine` if `bytes` decode to slots within range, or fail with a known error code. */
 function outcomeOf(bytes: Uint8Array): string {
   try {
     const slots = decodeDescriptor(new ByteReader(bytes))?.slots ?? [];
@@ -99,7 +99,7 @@ function outcomeOf(bytes: Uint8Array): string {
   }
 }
 
-test('a descriptor of a later format is skipped, and what follows it is read', () => {
+test('a descriptor in a newer format is skipped, and the next descriptor is read', () => {
   const writer = new ByteWriter();
   writer.block(Uint8Array.of(99, 1, 2, 3));
   writer.raw(descriptorBytes(shard('0001', [])));
@@ -108,7 +108,7 @@ test('a descriptor of a later format is skipped, and what follows it is read', (
   expect(decodeDescriptor(reader)?.shard).toBe('0001');
 });
 
-test('merging is commutative and idempotent: any order, any repetition, the same map', () => {
+test('merging gives the same map in any order and with any repetition', () => {
   const random = new Prng(seed);
   for (let round = 0; round < 30; round++) {
     const descriptors = Array.from({ length: 12 }, () => randomDescriptor(random));
@@ -145,7 +145,7 @@ test('per shard the higher term wins, then the higher version; per slot the high
   expect(map.rangesOf('0001')).toEqual([[0, 49]]);
   expect(map.rangesOf('0002')).toEqual([[50, 149]]);
   expect(map.currentEpoch()).toBe(2);
-  // the source has dropped what the target took
+  // The source drops the slots that the target now owns.
   map.apply(shard('0001', [{ first: 0, last: 49, epoch: 1 }], { term: 2, version: 2 }));
   expect(map.rangesOf('0001')).toEqual([[0, 49]]);
 });
@@ -166,7 +166,7 @@ test('coverage counts slots with an owner and slots whose owner has a primary', 
   ]);
 });
 
-test('a removed shard is remembered, so that old news of it are not believed, but not listed', () => {
+test('a removed shard is not listed, but is remembered so that its older descriptors are ignored', () => {
   const map = new SlotMap();
   map.apply(shard('0001', [], { term: 5, members: [] }));
   expect(map.apply(shard('0001', [{ first: 0, last: 9, epoch: 9 }], { term: 4 }))).toBe(false);
@@ -174,7 +174,7 @@ test('a removed shard is remembered, so that old news of it are not believed, bu
   expect(map.descriptors()).toHaveLength(1);
 });
 
-/** Nodes whose messages wait in one queue, so that a test decides which arrive. */
+/** Simulated members whose messages wait in one queue, so that a test controls delivery. */
 class Town {
   readonly nodes = new Map<string, { map: SlotMap; gossip: Gossip; changes: number }>();
   queue: { from: string; to: string; bytes: Uint8Array }[] = [];
@@ -208,7 +208,7 @@ class Town {
     return node;
   }
 
-  /** Delivers everything, also the answers; `loss` of it vanishes. Returns how many messages went. */
+  /** Delivers all messages and their replies, dropping the fraction `loss`. Returns the number of messages sent. */
   deliver(loss = 0): number {
     let count = 0;
     while (this.queue.length > 0) {
@@ -224,7 +224,7 @@ class Town {
   }
 }
 
-test('a change is told to every linked member at once, and only when it is news', () => {
+test('a descriptor is sent to every linked member immediately, and only if it has changed', () => {
   const town = new Town(5, new Prng(seed));
   const own = shard('0001', [{ first: 0, last: 100, epoch: 1 }]);
   town.node(0).gossip.publish(own);
@@ -236,7 +236,7 @@ test('a change is told to every linked member at once, and only when it is news'
   expect(town.queue).toEqual([]);
 });
 
-test('with most messages lost, everybody still learns everything', () => {
+test('all members learn all descriptors even if most messages are lost', () => {
   const random = new Prng(seed);
   const town = new Town(12, random);
   for (let index = 0; index < 12; index++) {
@@ -255,7 +255,7 @@ test('with most messages lost, everybody still learns everything', () => {
   expect(complete(), `seed ${seed}`).toBe(true);
 });
 
-test('when nothing is new, a second costs each node a few digests and no descriptors', () => {
+test('without changes, each node sends only a few digests per second and no descriptors', () => {
   const town = new Town(8, new Prng(seed));
   town.node(0).gossip.publish(shard('0001', []));
   town.deliver();
@@ -265,7 +265,7 @@ test('when nothing is new, a second costs each node a few digests and no descrip
   expect(town.queue).toEqual([]);
 });
 
-test('a new link compares at once, both ways', () => {
+test('a new link synchronizes descriptors immediately in both directions', () => {
   const town = new Town(2, new Prng(seed));
   town.node(0).map.apply(shard('0001', [], { term: 1 }));
   town.node(1).map.apply(shard('0002', [], { term: 7 }));
@@ -275,7 +275,7 @@ test('a new link compares at once, both ways', () => {
   expect(town.node(0).map.descriptors()).toHaveLength(2);
 });
 
-test('a malformed message is an error with a code and changes nothing', () => {
+test('a malformed message throws and changes nothing', () => {
   const town = new Town(2, new Prng(seed));
   const { gossip, map } = town.node(0);
   expect(() => gossip.receive('node-1', Uint8Array.of(1, 255))).toThrow('bytes wanted');

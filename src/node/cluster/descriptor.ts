@@ -1,6 +1,6 @@
 /**
- * A shard's description of itself, as every node of the cluster knows it: slots, primary, members and
- * how to reach them. Only the shard's own primary writes one, out of its log; gossip carries it.
+ * Defines and encodes the shard descriptor: a shard's slots, primary, members and their addresses. Only the shard's
+ * primary writes its descriptor, from the state in its log. Gossip distributes it to all members of the cluster.
  *
  * Invariants: `(term, version)` orders the descriptors of one shard; ranges are ascending and disjoint.
  */
@@ -9,15 +9,15 @@ import { SLOT_COUNT } from '#base/slot.ts';
 
 /** The listener that every data member has. */
 export const CLIENT_LISTENER = 'client';
-/** Where a data member answers as a Sentinel; only in clusters of one shard. */
+/** The listener on which a data member serves the Sentinel protocol. Only single-shard clusters have it. */
 export const SENTINEL_LISTENER = 'sentinel';
 
-/** Redis' node ids have 40 hexadecimal digits; ours are a memberId with zeros behind it. */
+/** Returns the Redis node ID of a member: its memberId padded with zeros to 40 hexadecimal digits. */
 export function nodeIdOf(memberId: string): string {
   return memberId.padEnd(40, '0');
 }
 
-/** Where one listener of a member is reached. A client is redirected within the listener it came by. */
+/** The address of one listener of a member. A redirect names the same listener that the client connected to. */
 export interface Endpoint {
   /** Name of the listener: {@link CLIENT_LISTENER}, {@link SENTINEL_LISTENER}, later also external ones. */
   readonly listener: string;
@@ -27,7 +27,7 @@ export interface Endpoint {
 }
 
 export type MemberKind = 'data' | 'log';
-/** `unknown`: the primary has not heard from it in this term. */
+/** `unknown` means that the primary has received nothing from the member in this term. */
 export type MemberRole = 'primary' | 'replica' | 'log' | 'learner' | 'unknown';
 export type MemberState = 'online' | 'loading' | 'offline';
 
@@ -44,12 +44,12 @@ export interface MemberDescriptor {
   readonly endpoints: readonly Endpoint[];
 }
 
-/** Where clients of `listener` reach `member`; undefined when it has no such listener. */
+/** Returns the address of `listener` on `member`, or undefined if the member has no such listener. */
 export function endpointOf(member: MemberDescriptor, listener: string): Endpoint | undefined {
   return member.endpoints.find((candidate) => candidate.listener === listener);
 }
 
-/** Slots [first, last], which the shard was given at `epoch`. */
+/** The inclusive range of slots [first, last], assigned to the shard at `epoch`. */
 export interface SlotRange {
   readonly first: number;
   readonly last: number;
@@ -60,16 +60,16 @@ export interface ShardDescriptor {
   readonly shard: string;
   /** Raft term of the primary that wrote this. */
   readonly term: number;
-  /** Rises with every change within a term. */
+  /** Increases with every change within a term. */
   readonly version: number;
   /** memberId, or '' when the shard has no primary. */
   readonly primary: string;
   readonly slots: readonly SlotRange[];
-  /** Empty: the shard has been removed. */
+  /** Empty if the shard has been removed. */
   readonly members: readonly MemberDescriptor[];
 }
 
-/** Thrown by {@link decodeDescriptor} for bytes that no version of this code has written. */
+/** Thrown by {@link decodeDescriptor} for malformed bytes. */
 export class DescriptorError extends Error {
   readonly code = 'DESCRIPTOR_MALFORMED';
 }
@@ -79,7 +79,7 @@ const KINDS: readonly MemberKind[] = ['data', 'log'];
 const ROLES: readonly MemberRole[] = ['primary', 'replica', 'log', 'learner', 'unknown'];
 const STATES: readonly MemberState[] = ['online', 'loading', 'offline'];
 
-/** Appends `descriptor`, its length first, so that a later format can be skipped by older nodes. */
+/** Appends `descriptor` with a length prefix, so that older nodes can skip a newer format. */
 export function encodeDescriptor(descriptor: ShardDescriptor, writer: ByteWriter): void {
   const lengthAt = writer.length;
   writer.uint32(0);
@@ -113,7 +113,7 @@ export function decodeDescriptor(reader: ByteReader): ShardDescriptor | null {
   return { shard, term, version, primary, slots, members };
 }
 
-/** The bytes of one descriptor: equal bytes, equal descriptors. */
+/** Encodes one descriptor. Equal bytes imply equal descriptors. */
 export function descriptorBytes(descriptor: ShardDescriptor): Uint8Array {
   const writer = new ByteWriter();
   encodeDescriptor(descriptor, writer);
@@ -185,6 +185,6 @@ function decodeMember(reader: ByteReader): MemberDescriptor {
 }
 
 function word<T>(words: readonly T[], index: number): T {
-  if (index >= words.length) throw new DescriptorError(`no word ${index}`);
+  if (index >= words.length) throw new DescriptorError(`unknown enum value ${index}`);
   return words[index];
 }

@@ -1,11 +1,11 @@
 /**
- * Spreads shard descriptors: a change of this node's own shard goes to every linked member at once;
- * besides, each node compares what it knows with a few random members every second, so that everybody
- * knows everything soon, whatever was lost.
+ * Distributes shard descriptors by gossip. A change to this node's own shard is sent to every linked member
+ * immediately. Each node also compares its descriptors with a few random members every second, which repairs lost
+ * messages.
  *
- * Two messages: UPDATE carries whole descriptors; DIGEST names (shard, term, version) of all that are
- * known, and is answered with an UPDATE of what the sender lacks and, when the sender knows more, with a
- * DIGEST that asks for it. An answer is never itself answered with a DIGEST, so nothing goes in circles.
+ * UPDATE carries complete descriptors. DIGEST lists (shard, term, version) of all known descriptors. The receiver of a
+ * DIGEST replies with an UPDATE of the descriptors that the sender lacks and, if the sender has newer ones, with a
+ * DIGEST_REPLY that requests them. A DIGEST_REPLY never triggers another digest, so the exchange terminates.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
@@ -21,9 +21,9 @@ const DIGEST_REPLY = 3;
 export interface GossipPorts {
   /** Best effort; `bytes` are not changed afterwards. */
   send(memberId: string, bytes: Uint8Array): void;
-  /** memberIds with a link, without this member. */
+  /** Returns the memberIds of the linked members, excluding this member. */
   linked(): readonly string[];
-  /** The slot map has changed by what another member said. */
+  /** Called when a descriptor from another member has changed the slot map. */
   changed(descriptor: ShardDescriptor): void;
 }
 
@@ -32,7 +32,7 @@ export interface GossipOptions {
   readonly random: Prng;
   readonly ports: GossipPorts;
   readonly intervalMs: number;
-  /** Members asked in each interval. */
+  /** The number of members that receive a digest in each interval. */
   readonly fanout: number;
 }
 
@@ -44,7 +44,7 @@ export class Gossip {
     this.#options = options;
   }
 
-  /** Takes the newest descriptor of this node's own shard, and tells everybody if it is news. */
+  /** Applies the newest descriptor of this node's own shard, and sends it to all linked members if it is new. */
   publish(own: ShardDescriptor): void {
     const { map, ports } = this.#options;
     if (!map.apply(own)) return;
@@ -68,12 +68,12 @@ export class Gossip {
     }
   }
 
-  /** A link to `memberId` has come up: compares at once, so that a new node need not wait. */
+  /** Sends a digest as soon as the link to `memberId` is up, so that a new node need not wait for the next interval. */
   linkUp(memberId: string): void {
     this.#options.ports.send(memberId, encodeDigest(this.#options.map, DIGEST));
   }
 
-  /** Takes what another member sent. Throws {@link DescriptorError} or `TruncatedError` when malformed. */
+  /** Handles a message from another member. Throws {@link DescriptorError} or `TruncatedError` if it is malformed. */
   receive(fromMemberId: string, bytes: Uint8Array): void {
     const reader = new ByteReader(bytes);
     const type = reader.uint8();
@@ -81,7 +81,7 @@ export class Gossip {
     else if (type === DIGEST || type === DIGEST_REPLY) {
       this.#compare(fromMemberId, reader, type === DIGEST);
     }
-    // a type of a later version is none of our business
+    // Message types of newer versions are ignored.
   }
 
   #update(reader: ByteReader): void {

@@ -1,10 +1,9 @@
 /**
- * Who owns each slot, as far as this node knows: the newest descriptor of every shard.
+ * Holds this node's view of slot ownership, computed from the newest descriptor of every shard.
  *
- * Merging is commutative, associative and idempotent, so gossip may deliver in any order and any number
- * of times: per shard the descriptor with the higher (term, version) wins, and the owner of a slot is the
- * shard that claims it at the highest epoch. The map only serves redirects; what a member itself serves,
- * its own log decides.
+ * Merging is commutative, associative and idempotent, so gossip may deliver descriptors in any order and any number of
+ * times. For each shard, the descriptor with the higher (term, version) wins. The owner of a slot is the shard that
+ * claims it at the highest epoch. The map is used only for redirects; a member's own log decides which slots it serves.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { descriptorBytes } from './descriptor.ts';
@@ -21,11 +20,11 @@ export interface Coverage {
 
 export class SlotMap {
   readonly #shards = new Map<string, ShardDescriptor>();
-  /** The shard that owns each slot; null: none known. */
+  /** The shard that owns each slot, or null if no owner is known. */
   #owners: (ShardDescriptor | null)[] | null = null;
   #coverage: Coverage | null = null;
 
-  /** Takes a descriptor if it is newer than what is known of its shard; true when it was. */
+  /** Stores `descriptor` if it is newer than the known descriptor of its shard. Returns true if it was stored. */
   apply(descriptor: ShardDescriptor): boolean {
     const known = this.#shards.get(descriptor.shard);
     if (known !== undefined && compareDescriptors(known, descriptor) >= 0) return false;
@@ -35,28 +34,30 @@ export class SlotMap {
     return true;
   }
 
-  /** The newest descriptor of `shard`, also when the shard has been removed. */
+  /** Returns the newest descriptor of `shard`, even if the shard has been removed. */
   shard(shard: string): ShardDescriptor | undefined {
     return this.#shards.get(shard);
   }
 
-  /** Every descriptor, also those of removed shards, in the order of names. */
+  /** Returns all descriptors sorted by name, including those of removed shards. */
   descriptors(): ShardDescriptor[] {
     return [...this.#shards.values()].sort((a, b) => compareText(a.shard, b.shard));
   }
 
-  /** The shards that exist, in the order of names. */
+  /** Returns the existing shards sorted by name. */
   shards(): ShardDescriptor[] {
     return this.descriptors().filter((descriptor) => descriptor.members.length > 0);
   }
 
-  /** The shard that owns `slot` (0 to 16383), or null when none is known to. */
+  /** Returns the shard that owns `slot` (0 to 16383), or null if no owner is known. */
   ownerOf(slot: number): ShardDescriptor | null {
     this.#owners ??= this.#computeOwners();
     return this.#owners[slot];
   }
 
-  /** The slots that `shard` owns, as ascending inclusive ranges: its claims less those that others outdo. */
+  /**
+   * Returns the slots that `shard` owns as ascending inclusive ranges, excluding claims that another shard supersedes.
+   */
   rangesOf(shard: string): (readonly [number, number])[] {
     const ranges: [number, number][] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
@@ -94,7 +95,7 @@ export class SlotMap {
 
   #computeOwners(): (ShardDescriptor | null)[] {
     const owners = Array<ShardDescriptor | null>(SLOT_COUNT).fill(null);
-    // the last one to be written counts: the highest epoch, and of equal ones the first name
+    // The last claim written wins: the highest epoch and, among equal epochs, the first name.
     const claims = this.descriptors()
       .reverse()
       .flatMap((descriptor) => descriptor.slots.map((range) => ({ descriptor, range })))
@@ -111,8 +112,8 @@ export function primaryOf(descriptor: ShardDescriptor): MemberDescriptor | null 
 }
 
 /**
- * Negative when `a` is older than `b`. Only one primary writes in a term, so equal (term, version) mean
- * equal content; should that ever be broken, the bytes decide, the same way everywhere.
+ * Returns a negative number if `a` is older than `b`. Only one primary writes in a term, so equal (term, version)
+ * implies equal content. If that is ever violated, the encoded bytes break the tie identically on all nodes.
  */
 export function compareDescriptors(a: ShardDescriptor, b: ShardDescriptor): number {
   if (a.term !== b.term) return a.term - b.term;

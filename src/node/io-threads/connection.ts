@@ -1,4 +1,4 @@
-/** A client's connection as the command thread has it while a porter has its socket. */
+/** Represents, on the command thread, a client connection whose socket is owned by an I/O thread. */
 import { invariant } from '#base/invariant.ts';
 import type { ConnectionIdentity } from '#node/net/connection.ts';
 import type { HeldConnection } from '#node/net/client-socket.ts';
@@ -7,14 +7,14 @@ import type { ClientHandler } from '#node/shard/ports.ts';
 import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
 
 /**
- * After so many bytes the porter is asked whether the kernel has taken them. Who has fewer that were not asked for
- * counts as one who takes what he is sent.
+ * After this many bytes, the command thread asks the I/O thread to confirm that the kernel has accepted them. Fewer
+ * unconfirmed bytes do not count as buffered output.
  */
 const ASK_BYTES = 16 * 1024;
 const NOTHING = new Uint8Array(0);
 
 export interface PorterConnectionOptions extends Opened, ConnectionIdentity {
-  /** Tells the porter of this connection. */
+  /** Sends a message about this connection to the I/O thread. */
   readonly tell: (kind: number, bytes: Uint8Array, start: number, end: number) => void;
 }
 
@@ -35,11 +35,11 @@ export class PorterConnection implements HeldConnection {
   #onGone = (): void => undefined;
   #onDismissed = (): void => this.close();
   #resolveGone = (): void => undefined;
-  /** Bytes of which the porter has not said that the kernel has them. */
+  /** Bytes that the I/O thread has not yet confirmed as accepted by the kernel. */
   #unconfirmed = 0;
-  /** So many of them it was asked for; 0: it was not. */
+  /** Unconfirmed bytes covered by the outstanding ASK, or 0 if there is none. */
   #asked = 0;
-  /** The same two counts in writes. */
+  /** The same two counters, measured in writes. */
   #unconfirmedWrites = 0;
   #askedWrites = 0;
 
@@ -58,7 +58,7 @@ export class PorterConnection implements HeldConnection {
   }
 
   begin(handler: ClientHandler, onGone: () => void): void {
-    invariant(this.#handler === null, 'a connection begins once');
+    invariant(this.#handler === null, 'begin() is called only once for a connection');
     this.#handler = handler;
     this.#onGone = onGone;
   }
@@ -115,7 +115,7 @@ export class PorterConnection implements HeldConnection {
     if (this.#state === 'open') this.#say(RESUME);
   }
 
-  // What the porter tells.
+  // Events from the I/O thread.
 
   /** bytes[start, end) arrived. */
   received(bytes: Uint8Array, start: number, end: number): void {
@@ -124,7 +124,7 @@ export class PorterConnection implements HeldConnection {
     this.#handler?.data(bytes, start, end);
   }
 
-  /** The kernel has what was asked for. */
+  /** The kernel has accepted all bytes that the ASK covered. */
   taken(): void {
     this.#unconfirmed -= this.#asked;
     this.#unconfirmedWrites -= this.#askedWrites;
@@ -141,7 +141,7 @@ export class PorterConnection implements HeldConnection {
     else this.close();
   }
 
-  /** The last that is heard, also when the porter is gone. */
+  /** The final event of a connection. It also occurs if the I/O thread dies. */
   closed(): void {
     this.#state = 'closed';
     this.#onGone();

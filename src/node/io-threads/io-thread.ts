@@ -1,8 +1,9 @@
 /**
- * One porter as the command thread has it: starts the thread, gives it sockets, and passes on what it tells of them.
+ * Controls one I/O thread from the command thread: starts it, transfers sockets to it, and dispatches its events to the
+ * connections.
  *
- * Invariants: a connection hears of everything in the order in which it happened; when the thread dies, all its
- * connections are closed, and it is told nothing more.
+ * Invariants: a connection receives its events in the order in which they occurred. If the thread dies, all its
+ * connections are closed and no further messages are sent to it.
  */
 import { Worker } from 'node:worker_threads';
 import type { Socket } from 'node:net';
@@ -25,24 +26,24 @@ import {
 import { PIPE_BYTES, type PipeEvents, PipeReader, PipeWriter } from './pipe.ts';
 import { PorterConnection, type PorterConnectionOptions } from './connection.ts';
 
-/** One for all porters: they are read one after the other. */
+/** Shared by all I/O threads, because their pipes are read one at a time. */
 const SCRATCH = new Uint8Array(64 * 1024);
 
 export interface PorterOptions extends Omit<PorterData, 'toCommand' | 'fromCommand'> {
   readonly opened: (client: TakenClient) => void;
-  /** The thread has ended, though nobody has closed it; its connections are closed. */
+  /** Called if the thread exits unexpectedly, after its connections have been closed. */
   readonly died: (reason: string) => void;
 }
 
 export class Porter implements PipeEvents {
-  /** That it has, also those whose handshake is under way. */
+  /** The number of sockets that the thread owns, including those in a TLS handshake. */
   sockets = 0;
   readonly #options: PorterOptions;
   readonly #worker: Worker;
   readonly #requests: PipeReader;
   readonly #replies: PipeWriter;
   readonly #connections = new Map<number, PorterConnection>();
-  /** What has come of an {@link Opened}. */
+  /** The parts of an {@link Opened} message received so far. */
   readonly #facts = new ByteWriter();
   #readScheduled = false;
   #flushScheduled = false;
@@ -62,7 +63,7 @@ export class Porter implements PipeEvents {
     this.#worker = worker;
     this.#requests = new PipeReader(workerData.toCommand, wake, SCRATCH);
     this.#replies = new PipeWriter(workerData.fromCommand, wake);
-    let reason = 'it has ended';
+    let reason = 'the thread exited';
     worker.on('message', () => this.#read());
     worker.on('error', (error) => {
       reason = (error as Error).message;
@@ -71,10 +72,10 @@ export class Porter implements PipeEvents {
     this.#scheduleRead();
   }
 
-  /** False: this socket cannot be given to a thread, and is as it was. */
+  /** Transfers `socket` to the thread. Returns false, leaving the socket unchanged, if it cannot be transferred. */
   take(socket: Socket): boolean {
     try {
-      // types know of no transfer of sockets yet
+      // The type declarations do not allow transferring a socket yet.
       this.#worker.postMessage({ socket } satisfies ToPorter, [socket as unknown as ArrayBuffer]);
       this.sockets++;
       return true;
@@ -111,12 +112,12 @@ export class Porter implements PipeEvents {
       return;
     }
     const connection = this.#connections.get(key);
-    invariant(connection !== undefined, 'a porter tells of those who are there');
+    invariant(connection !== undefined, 'an I/O thread reports only on open connections');
     if (kind === BYTES) connection.received(bytes, start, end);
     else if (kind === TAKEN) connection.taken();
     else if (kind === ENDED) connection.ended();
     else {
-      invariant(kind === CLOSED, 'what a porter tells');
+      invariant(kind === CLOSED, 'an I/O thread sends only known message kinds');
       this.#connections.delete(key);
       connection.closed();
     }
@@ -129,7 +130,7 @@ export class Porter implements PipeEvents {
       if (this.#closed) return;
       this.#replies.write(key, kind, bytes, start, end);
       if (this.#flushScheduled) return;
-      // once for all that the present turn sends
+      // Flush once for all output of the current event-loop iteration.
       this.#flushScheduled = true;
       process.nextTick(flushPorter, this);
     };
@@ -152,7 +153,7 @@ export class Porter implements PipeEvents {
     this.#read();
   }
 
-  /** A part of what is there, so that others get their turn; the rest comes in the next turn of the event loop. */
+  /** Reads a limited amount so that other work can run. The rest is read in the next event-loop iteration. */
   #read(): void {
     this.#replies.flush();
     if (this.#requests.read(this) || !this.#requests.sleep()) this.#scheduleRead();

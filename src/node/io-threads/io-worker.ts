@@ -1,6 +1,6 @@
 /**
- * A porter (see `pool.ts`): a thread that has sockets of clients. It reads and writes them, does their handshakes,
- * and knows nothing of what passes.
+ * The entry point of an I/O thread (see `pool.ts`). It reads and writes client sockets and performs their TLS
+ * handshakes, without interpreting the bytes.
  */
 import type { Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -33,13 +33,16 @@ invariant(parentPort !== null, 'io-worker.ts runs as a thread');
 const parent = parentPort;
 const data = workerData as PorterData;
 
-/** With more that finds no room in the pipe nothing is read: the command thread has enough to do. */
+/**
+ * Socket reads stop while more than this many bytes wait for space in the pipe, because the command thread is
+ * saturated.
+ */
 const MOST_STAGED_BYTES = 256 * 1024;
-/** Longest pause until replies are looked for, while nothing is read. */
+/** The longest interval between checks for replies while socket reads are stopped. */
 const ROOM_TIMEOUT_MS = 5;
 /**
- * Turns without anything to do before this thread sleeps: most answers come within a few, and waking a thread costs the
- * one that wakes it more than a command does.
+ * The number of idle event-loop iterations before this thread sleeps. Most replies arrive within a few iterations, and
+ * waking a thread costs the waker more than running a command.
  */
 const QUIET_TURNS = 10;
 const SCRATCH_BYTES = 64 * 1024;
@@ -63,14 +66,14 @@ parent.on('message', (message: typeof WAKE | ToPorter) => {
   else if ('use' in message) handshakes.use(message.use);
   else {
     const socket = message.socket as Socket;
-    // a reset is how clients leave; 'close' follows
+    // Clients often disconnect with a reset. A 'close' event follows.
     socket.on('error', () => undefined);
     socket.on('close', () => tell(0, GONE));
     handshakes.begin(socket);
   }
 });
 
-/** What a client's connection tells, for the command thread. */
+/** Forwards the events of a client connection to the command thread. */
 class Teller implements ClientHandler {
   readonly #key: number;
 
@@ -88,7 +91,7 @@ class Teller implements ClientHandler {
   }
 
   drained(): void {
-    // the command thread asks (ASK)
+    // Not needed: the command thread requests confirmation with ASK.
   }
 
   ended(): void {
@@ -101,7 +104,7 @@ class Teller implements ClientHandler {
   }
 }
 
-/** What the command thread tells of a client's connection, which may be gone by now. */
+/** Handles messages from the command thread. The connection may already be closed. */
 const command = {
   message(key: number, kind: number, bytes: Uint8Array, start: number, end: number): void {
     quietTurns = 0;
@@ -114,7 +117,7 @@ const command = {
     else if (kind === FINISH) connection.finish();
     else if (kind === CLOSE) connection.close();
     else {
-      invariant(kind === DESTROY, 'what a porter is told');
+      invariant(kind === DESTROY, 'an I/O thread receives only known message kinds');
       connection.destroy();
     }
   },
@@ -152,7 +155,7 @@ function schedule(): void {
   setImmediate(turn);
 }
 
-/** Once for all that the sockets have brought since the last. */
+/** Flushes all input received since the last call, and processes messages from the command thread. */
 function turn(): void {
   isScheduled = false;
   requests.flush();

@@ -1,22 +1,25 @@
-/** What the command thread and a porter tell each other: through the pipes, and by messages of the thread. */
+/**
+ * Defines the messages between the command thread and an I/O thread, sent through the shared-memory pipes or with
+ * `postMessage`.
+ */
 import type { Certificates } from '#node/net/tls-files.ts';
 
-// Both ways: bytes of a client, or for him.
+// In both directions: bytes from or for a client.
 export const BYTES = 0;
 
-// From the porter.
-/** A client is there: {@link Opened} as JSON. */
+// From the I/O thread.
+/** A client has connected. The payload is {@link Opened} as JSON. */
 export const OPENED = 1;
-/** He will send no more. */
+/** The client has finished sending. */
 export const ENDED = 2;
-/** The kernel has taken what was sent before {@link ASK}. */
+/** The kernel has accepted all bytes that were sent before {@link ASK}. */
 export const TAKEN = 3;
-/** The last of a connection. */
+/** The last message of a connection. */
 export const CLOSED = 4;
-/** A socket is closed, whether or not a client has come by it; says nothing of a connection. */
+/** A socket has closed, whether or not it completed its handshake. This message refers to no connection. */
 export const GONE = 5;
 
-// From the command thread. What they do comes after what was sent before.
+// From the command thread. Each takes effect after the bytes that were sent before it.
 export const ASK = 6;
 export const PAUSE = 7;
 export const RESUME = 8;
@@ -30,19 +33,19 @@ export interface Opened {
   readonly fd: number;
 }
 
-/** What the thread is started with. */
+/** The `workerData` of an I/O thread. */
 export interface PorterData {
   readonly toCommand: SharedArrayBuffer;
   readonly fromCommand: SharedArrayBuffer;
-  /** null: plaintext. */
+  /** Null for plaintext. */
   readonly tls: Certificates | null;
   readonly clientAuth: 'none' | 'optional' | 'required';
   readonly handshakeTimeoutMs: number;
   readonly closeTimeoutMs: number;
 }
 
-/** Has the other thread look at its pipe. */
+/** Wakes the other thread so that it checks its pipe. */
 export const WAKE = 0;
 
-/** Besides {@link WAKE} to a porter. */
+/** The messages, other than {@link WAKE}, that are posted to an I/O thread. */
 export type ToPorter = { readonly socket: unknown } | { readonly use: Certificates };

@@ -12,7 +12,7 @@ function pipe() {
   return { writer, reader, woken };
 }
 
-test(`messages arrive whole and in order, whatever their length (seed ${seed})`, () => {
+test(`messages of any length arrive complete and in order (seed ${seed})`, () => {
   const random = new Prng(seed);
   const { writer, reader } = pipe();
   const written: string[] = [];
@@ -53,7 +53,7 @@ test(`messages arrive whole and in order, whatever their length (seed ${seed})`,
   expect(read).toEqual(written);
 });
 
-test('who sleeps is woken once, by the first message; who is awake is not', () => {
+test('the first message wakes a sleeping reader once; an awake reader is not woken', () => {
   const { writer, reader, woken } = pipe();
   const events = { message: (): void => undefined };
   const send = (): void => {
@@ -73,7 +73,7 @@ test('who sleeps is woken once, by the first message; who is awake is not', () =
   expect(woken.reader).toBe(1);
 });
 
-test('a writer that finds no room is woken when there is some', () => {
+test('a writer that finds the ring full is woken when space becomes free', () => {
   const { writer, reader, woken } = pipe();
   writer.write(1, 0, new Uint8Array(2 * PIPE_BYTES), 0, 2 * PIPE_BYTES);
   expect(writer.flush()).toBe(false);

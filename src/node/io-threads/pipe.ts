@@ -1,32 +1,32 @@
 /**
- * One way from a thread to another: a run of messages through a ring of shared memory, and a word to wake who sleeps.
+ * Implements a one-way message pipe between two threads, using a ring buffer in shared memory and flags that request a
+ * wake-up.
  *
- * A message is a header of 16 bytes (a key, a kind, the length of what follows) and bytes, filled up to a multiple of
- * 16. So whatever part of the ring is taken, no header is ever cut in two; what follows it may come in several pieces.
+ * A message is a 16-byte header (key, kind, payload length) and a payload padded to a multiple of 16 bytes. A partial
+ * read therefore never splits a header, although a payload may arrive in several pieces.
  *
- * The writer never waits: what finds no room stays with it. HEAD and TAIL count bytes since the beginning, modulo 2^32.
- * Nobody sleeps on a message, since both say what they are about to do before they look at what the other has done: the
- * reader sets ASLEEP, then reads HEAD again; the writer moves HEAD, then reads ASLEEP. The same holds for STUCK and
- * TAIL.
+ * The writer never blocks: it keeps the bytes that do not fit. HEAD and TAIL count bytes since the start, modulo 2^32.
+ * No wake-up is lost, because each side stores its own word before it loads the other side's. The reader sets ASLEEP
+ * and then reads HEAD again; the writer advances HEAD and then reads ASLEEP. The same holds for STUCK and TAIL.
  */
 import { ByteWriter } from '#base/bytes.ts';
 
-/** Of the ring: small, so that it stays in the processors' caches. A power of two. */
+/** A power of two, and small enough for the ring to stay in the CPU caches. */
 const RING_BYTES = 256 * 1024;
 const HEADER_BYTES = 16;
 
-// Words of the control part, each on a cache line of its own.
+// Indexes of the control words, each on its own cache line.
 const HEAD = 0;
 const TAIL = 16;
-/** 1: the reader is to be woken when HEAD moves. */
+/** 1 if the reader must be woken when HEAD advances. */
 const ASLEEP = 32;
-/** 1: the writer is to be woken when TAIL moves. */
+/** 1 if the writer must be woken when TAIL advances. */
 const STUCK = 48;
 const CONTROL_BYTES = 256;
 
 export const PIPE_BYTES = CONTROL_BYTES + RING_BYTES;
 
-/** More is written over at once. */
+/** The staging buffer may be compacted once more than this many of its bytes have been copied to the ring. */
 const MOST_PASSED_BYTES = 1024 * 1024;
 
 export class PipeWriter {
@@ -34,11 +34,11 @@ export class PipeWriter {
   readonly #ring: Uint8Array;
   readonly #wake: () => void;
   #head = 0;
-  /** Messages; those before #passed are in the ring. */
+  /** Staged messages. The bytes before #passed are already in the ring. */
   readonly #staged = new ByteWriter(RING_BYTES);
   #passed = 0;
 
-  /** `wake` has the reader look at the pipe. */
+  /** `wake` wakes the reader. */
   constructor(memory: SharedArrayBuffer, wake: () => void) {
     this.#words = new Int32Array(memory, 0, CONTROL_BYTES / 4);
     this.#ring = new Uint8Array(memory, CONTROL_BYTES, RING_BYTES);
@@ -65,7 +65,8 @@ export class PipeWriter {
   }
 
   /**
-   * Moves into the ring what has room there. True: nothing is left; else the reader wakes this side when there is room.
+   * Copies as many staged bytes into the ring as fit. Returns true if none remain. Otherwise the reader wakes this side
+   * when space becomes free.
    */
   flush(): boolean {
     const words = this.#words;
@@ -82,7 +83,7 @@ export class PipeWriter {
     return true;
   }
 
-  /** Stops this thread until the reader has made room, or for `timeoutMs`. */
+  /** Blocks this thread until the reader frees space or `timeoutMs` passes. */
   awaitRoom(timeoutMs: number): void {
     const tail = (this.#head - RING_BYTES) | 0;
     Atomics.wait(this.#words, TAIL, tail, timeoutMs);
@@ -112,9 +113,9 @@ export class PipeWriter {
   }
 }
 
-/** Hears of the messages of a pipe, in their order. */
+/** Receives the messages of a pipe in order. */
 export interface PipeEvents {
-  /** bytes[start, end) are the next of a message, valid during the call; `left` more come. */
+  /** bytes[start, end) are the next part of a message and are valid only during the call. `left` more bytes follow. */
   message(
     key: number,
     kind: number,
@@ -129,20 +130,20 @@ export class PipeReader {
   readonly #words: Int32Array;
   readonly #ring: Uint8Array;
   readonly #wake: () => void;
-  /** What is taken is read here: handlers are given memory that nobody shares. */
+  /** Messages are copied here, so that handlers receive unshared memory. */
   readonly #taken: Uint8Array<ArrayBuffer>;
   readonly #header: Int32Array;
   #tail = 0;
-  /** ASLEEP was set, and is to be taken back. */
+  /** True if ASLEEP was set and must be cleared. */
   #slept = false;
-  // Of a message of which more is to come.
+  // The state of a partially received message.
   #key = 0;
   #kind = 0;
   #left = 0;
 
   /**
-   * `wake` has the writer go on. `scratch` is what messages are read into, a multiple of 16 bytes; readers of one
-   * thread may share it.
+   * `wake` wakes the writer. Messages are read into `scratch`, whose length is a multiple of 16 bytes. Readers on the
+   * same thread may share it.
    */
   constructor(memory: SharedArrayBuffer, wake: () => void, scratch: Uint8Array<ArrayBuffer>) {
     this.#words = new Int32Array(memory, 0, CONTROL_BYTES / 4);
@@ -152,7 +153,7 @@ export class PipeReader {
     this.#header = new Int32Array(scratch.buffer);
   }
 
-  /** Takes what is there, up to the size of the scratch memory. False: there was nothing. */
+  /** Reads the available bytes, up to the size of the scratch buffer. Returns false if there were none. */
   read(events: PipeEvents): boolean {
     const words = this.#words;
     if (this.#slept) {
@@ -178,7 +179,7 @@ export class PipeReader {
     return true;
   }
 
-  /** Until the next {@link read} whoever writes wakes this side. False: something has come meanwhile. */
+  /** Asks the writer to wake this side, until the next {@link read}. Returns false if data has already arrived. */
   sleep(): boolean {
     this.#slept = true;
     Atomics.store(this.#words, ASLEEP, 1);
@@ -201,7 +202,7 @@ export class PipeReader {
     }
   }
 
-  /** Tells of as much of the message as is there; returns where the next begins. */
+  /** Delivers the available part of the current message. Returns the offset of the next message. */
   #part(events: PipeEvents, at: number, count: number): number {
     const length = Math.min(this.#left, count - at);
     this.#left -= length;

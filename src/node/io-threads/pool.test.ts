@@ -8,7 +8,7 @@ import { TlsFiles, type TlsMaterial } from '#node/net/tls-files.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { Porters, portersBy } from './pool.ts';
 
-/** Certificates whose changes are told though nobody has checked them. */
+/** TLS files that can announce a change without validating it. */
 class Unchecked extends TlsFiles {
   readonly #told: ((material: TlsMaterial) => void)[] = [];
 
@@ -17,13 +17,13 @@ class Unchecked extends TlsFiles {
     return () => undefined;
   }
 
-  /** To those who listened first. */
+  /** Notifies only the first listener. */
   change(material: TlsMaterial): void {
     this.#told[0](material);
   }
 }
 
-test('a porter that dies cuts its clients off; who comes then is served', async () => {
+test('an I/O thread that dies disconnects its clients, and new clients are served', async () => {
   const directory = writeTls(await issue(await makeCa()));
   const tls = new Unchecked({ directory, reloadMs: 1000, onError: () => undefined });
   const { promise: died, resolve: onDied } = Promise.withResolvers<string>();
@@ -76,7 +76,7 @@ test('a porter that dies cuts its clients off; who comes then is served', async 
   (await dial()).destroy();
 });
 
-test('io-threads counts the command thread, as in Redis; 0 leaves it to the processors', () => {
+test('io-threads includes the command thread, as in Redis; 0 chooses by CPU count', () => {
   expect(portersBy(1, 64)).toBeNull();
   expect(portersBy(4, 1)).toEqual({ count: 3, afterClients: 0 });
   expect(portersBy(0, 2)).toBeNull();

@@ -1,15 +1,14 @@
 /**
- * Porters: threads that have the sockets of clients in place of the command thread, which then spends its time on
- * commands alone. That pays where a member has processors to spare: a command without pipelining costs its thread a
- * third.
+ * Manages the pool of I/O threads, which handle client sockets so that the command thread only runs commands. This
+ * helps if a member has spare CPUs: an unpipelined command then costs the command thread a third as much.
  *
- * All else is as without them. The listener accepts each socket, and gives it to the porter that has the fewest, who
- * reads, writes and, with TLS, encrypts. The first few clients stay with the command thread, which answers them a
- * little sooner, so a member that hardly anybody uses has no porters. Bytes pass through shared memory (`pipe.ts`),
- * replies when their turn is over. Order, limits and withheld replies are the command thread's business as ever.
+ * The listener accepts each socket and transfers it to the I/O thread with the fewest sockets, which reads, writes and,
+ * with TLS, encrypts. The first few clients stay on the command thread, which replies slightly sooner, so a lightly
+ * used member starts no I/O threads. Bytes pass through shared memory (`pipe.ts`), and replies are flushed once per
+ * event-loop iteration. Ordering, limits and pending replies remain on the command thread.
  *
- * A porter that dies takes its clients' connections with it; another one takes its place. Where a socket cannot be
- * given to a thread (an older Node), the command thread serves it.
+ * If an I/O thread dies, its connections are closed and a new thread replaces it. If a socket cannot be transferred to
+ * a thread (on older Node versions), the command thread serves it.
  */
 import type { Socket } from 'node:net';
 import type { SocketTakers, TakenClient } from '#node/net/clients.ts';
@@ -17,32 +16,35 @@ import type { TlsFiles } from '#node/net/tls-files.ts';
 import { Porter } from './io-thread.ts';
 
 export interface PortersOptions {
-  /** Threads; at least 1. */
+  /** The number of I/O threads; at least 1. */
   readonly count: number;
-  /** So many clients are served without them. */
+  /** The number of clients that the command thread serves before I/O threads are used. */
   readonly afterClients: number;
-  /** null: plaintext. */
+  /** Null for plaintext. */
   readonly tls: TlsFiles | null;
   readonly clientAuth: 'none' | 'optional' | 'required';
   /** Longest TLS handshake. Default 10000. */
   readonly handshakeTimeoutMs?: number;
-  /** As the listener's. Default 10000. */
+  /** The same as the listener's `closeTimeoutMs`. Default 10000. */
   readonly closeTimeoutMs?: number;
   readonly onDied: (reason: string) => void;
 }
 
-/** Between the end of a thread and the start of the next. */
+/** The delay before a dead thread is replaced. */
 const RESTART_MS = 1000;
 
-/** From so many processors on the command thread has some to spare. */
+/** The minimum number of CPUs at which I/O threads are enabled automatically. */
 const MANY_PROCESSORS = 4;
-/** More have nothing to do: the command thread is busy then. */
+/**
+ * The most threads that are started automatically. More would be idle, because the command thread is then saturated.
+ */
 const MOST_BY_ITSELF = 4;
 const FEW_CLIENTS = 8;
 
 /**
- * What `io-threads` asks for, which counts the command thread; null: no porters. Who names a number has them for all
- * clients; 0 says that the number of processors decides, and that a few clients are served without.
+ * Returns the pool settings for the `io-threads` option, which includes the command thread, or null for no I/O threads.
+ * An explicit number applies to all clients. With 0, the CPU count decides, and the first few clients stay on the
+ * command thread.
  */
 export function portersBy(
   ioThreads: number,

@@ -12,7 +12,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-test('SHA256SUMS is of the shim as it stands, and lua.wasm was built from that', () => {
+test('SHA256SUMS matches the current shim and lua.wasm', () => {
   const lines = readFileSync(join(import.meta.dirname, 'SHA256SUMS'), 'utf8')
     .trimEnd()
     .split('\n');
@@ -27,7 +27,7 @@ test('SHA256SUMS is of the shim as it stands, and lua.wasm was built from that',
   expect(own.toSorted()).toEqual(sums.toSorted());
 });
 
-test('a patch changes what it names, and fits nothing else', () => {
+test('a patch applies only to the exact file and lines that it names', () => {
   const patch =
     'why\n--- a.c\n+++ a.c\n@@ -2,2 +2,3 @@\n two\n-three\n+3\n+3½\n@@ -5 +6 @@\n-five\n+5\n';
   const files = new Map([['a.c', 'one\ntwo\nthree\nfour\nfive\n']]);
@@ -50,7 +50,7 @@ function pack(files: Readonly<Record<string, string>>): Uint8Array {
   return gzipSync(Buffer.concat([...blocks, Buffer.alloc(1024)]));
 }
 
-test('sources are taken from any archive that has the same files, by name or by address', async () => {
+test('sources are read from any archive with matching files, by path or by URL', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-sources-'));
   const archive = pack({
     'any-7/README': 'x',

@@ -1,9 +1,11 @@
 /**
- * `node src/node/lua/build.ts` makes lua.wasm, unless it is there: Redis' own Lua and libraries with the shim beside
- * this file, compiled to WebAssembly. It is the same, byte for byte, wherever it is made: SHA256SUMS says what it must
- * be, and what each source file must be. A copy is kept in the user's cache folder, for the next checkout.
+ * Builds lua.wasm if it is missing or outdated; run it with `node src/node/lua/build.ts`. It compiles Redis' Lua
+ * interpreter and libraries, together with `shim/`, to WebAssembly. The build is reproducible: SHA256SUMS lists the
+ * required checksums of the output and of every source file. A copy is kept in the user's cache folder for other
+ * checkouts.
  *
- * `--update` is for whoever changes the shim: compiles, and writes SHA256SUMS. `--optional` only tells of a failure.
+ * After changing the shim, use `--update` to compile and rewrite SHA256SUMS. With `--optional`, a failure is reported
+ * but the exit code is 0.
  */
 import { execFile } from 'node:child_process';
 import {
@@ -29,7 +31,7 @@ const SHIM = join(HERE, 'shim');
 const SUMS = join(HERE, 'SHA256SUMS');
 const PROGRAM = 'lua.wasm';
 
-/** clang, which itself runs as WebAssembly. 105 MB: it is fetched to compile, and not kept. */
+/** clang, itself compiled to WebAssembly. It is 105 MB, so it is downloaded for the build and then deleted. */
 const COMPILER = {
   name: '@yowasp/clang',
   version: '22.0.0-git20542-10',
@@ -43,7 +45,7 @@ type Clang = (
   options?: { fetchProgress: () => void },
 ) => Promise<Record<string, Uint8Array>>;
 
-/** SHA256SUMS by path: lua.wasm, shim/…, and lua/… for what Redis brings. */
+/** Returns the checksums by path: lua.wasm, shim/…, and lua/… for the sources from Redis. */
 function readSums(): Map<string, string> {
   const lines = readFileSync(SUMS, 'utf8').trimEnd().split('\n');
   return new Map(lines.map((line) => [line.slice(66), line.slice(0, 64)]));
@@ -66,7 +68,7 @@ async function fetchCompiler(folder: string): Promise<Clang> {
   await promisify(execFile)('npm', ['ci', ...options], { cwd: folder });
   const entry = join(folder, 'node_modules', name, 'gen/bundle.js');
   const { runClang } = (await import(pathToFileURL(entry).href)) as { runClang: Clang };
-  // without arguments it only reads its own files, and says nothing of that
+  // A call without arguments only loads the compiler's own files, here without progress output.
   await runClang(null, {}, { fetchProgress: () => undefined });
   return runClang;
 }
@@ -94,7 +96,7 @@ async function compile(sums: ReadonlyMap<string, string>): Promise<Uint8Array> {
   }
 }
 
-/** Puts a file in its place at once, whole. */
+/** Writes a file atomically. */
 function place(path: string, bytes: Uint8Array): void {
   const aside = `${path}.${process.pid}`;
   mkdirSync(dirname(path), { recursive: true });
@@ -134,10 +136,12 @@ async function provide(): Promise<void> {
     copyFileSync(cached(sum), target);
     return;
   }
-  process.stderr.write('Compiling Lua, once: this takes a minute.\n');
+  process.stderr.write('Compiling Lua. This is needed only once and takes about a minute.\n');
   const made = await compile(sums);
   if (sha256(made) !== sum) {
-    throw new Error(`${PROGRAM} is not what SHA256SUMS says; did the shim change? See --update.`);
+    throw new Error(
+      `${PROGRAM} does not match SHA256SUMS. If you changed the shim, run with --update.`,
+    );
   }
   place(target, made);
   place(cached(sum), made);
@@ -147,6 +151,6 @@ try {
   await (process.argv.includes('--update') ? update() : provide());
 } catch (error) {
   const reason = error instanceof Error ? error.message : String(error);
-  process.stderr.write(`${PROGRAM} was not made, so there are no scripts. ${reason}\n`);
+  process.stderr.write(`Could not build ${PROGRAM}, so scripts are unavailable: ${reason}\n`);
   if (!process.argv.includes('--optional')) process.exitCode = 1;
 }

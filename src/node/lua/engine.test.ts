@@ -6,7 +6,7 @@ import { Arguments } from '#node/resp/arguments.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome } from './engine.ts';
 import { program } from './testing/program.ts';
 
-/** Answers each command with its arguments, but for a few words. */
+/** Replies to each command with its arguments. The command `say` instead uses its first argument as the raw reply. */
 class Echo implements LuaHost {
   readonly reply = { view: viewOf(new Uint8Array(0)), length: 0 };
   readonly logged: string[] = [];
@@ -55,7 +55,7 @@ function start(limitBytes = 16 * 1024 * 1024) {
   return { host, lua, reply, run };
 }
 
-test('numbers are read and written as Redis does, the quick way or not', () => {
+test('numbers are parsed and formatted as in Redis, on both the fast and the slow path', () => {
   const { run } = start();
   const texts = {
     '0': '0',
@@ -85,7 +85,7 @@ test('numbers are read and written as Redis does, the quick way or not', () => {
   );
 });
 
-test('KEYS and ARGV, commands on the interpreter’s own strings, and replies of every kind', () => {
+test('KEYS, ARGV, command arguments and all reply types are converted correctly', () => {
   const { run } = start();
   expect(run('return {KEYS, ARGV}', ['k'], ['a', ''])).toBe(
     '*2\r\n*1\r\n$1\r\nk\r\n*2\r\n$1\r\na\r\n$0\r\n\r\n',
@@ -99,7 +99,7 @@ test('KEYS and ARGV, commands on the interpreter’s own strings, and replies of
   expect(run('return {map = {a = 0.1 > 0}}', [], [], 3)).toBe('%1\r\n$1\r\na\r\n:1\r\n');
 });
 
-test('whatever a script makes of KEYS and ARGV, the next one finds its own', () => {
+test('changes to KEYS and ARGV do not affect the next script', () => {
   const { run } = start();
   const changes = [
     "KEYS[1], ARGV[1], ARGV[2] = nil, 'x', nil",
@@ -120,7 +120,7 @@ test('whatever a script makes of KEYS and ARGV, the next one finds its own', () 
   }
 });
 
-test('an error says which script, and the line of its caller if a function of C threw it', () => {
+test('an error names the script, and the calling line if a C function raised it', () => {
   const { run } = start();
   expect(run('\nerror("no")')).toBe('-ERR user_script:2: no script: abc, on @user_script:2.\r\n');
   expect(run("return redis.call('say', '-BAD luck\\r\\n')")).toBe(
@@ -130,7 +130,7 @@ test('an error says which script, and the line of its caller if a function of C 
   expect(run('return +')).toMatch(/^-ERR Error compiling script \(new function\): user_script:1: /);
 });
 
-test('after however many errors, below functions of C too, scripts run as before', () => {
+test('scripts still run after many errors, including errors inside C functions', () => {
   const { run } = start();
   const failing = "table.sort({1, 2}, function() ('x'):gsub('x', function() error('no') end) end)";
   for (let i = 0; i < 300; i++) {
@@ -141,7 +141,7 @@ test('after however many errors, below functions of C too, scripts run as before
   expect(run("return (('x'):gsub('x', function() return 'y' end))")).toBe('$1\r\ny\r\n');
 });
 
-test('a long script is paused and goes on, in pcall too, but not below other functions of C', () => {
+test('a long script can pause and resume, also inside pcall, but not inside other C functions', () => {
   const { host, lua, reply, run } = start();
   host.answer = 'pause';
   const finish = (first: string): [string, number] => {
@@ -250,7 +250,7 @@ test('a coroutine that a library keeps is dead after the function that ran it wa
   expect(reply(lua.run(status.handle, Arguments.of(), 0, 0, 2))).toBe('$4\r\ndead\r\n');
 });
 
-test('no pcall, error handler, coroutine or last line outlives a kill', () => {
+test('pcall, error handlers and coroutines cannot catch a kill', () => {
   const { host, run } = start();
   host.answer = 'kill';
   const endless = 'while true do end';
@@ -288,7 +288,7 @@ test('C functions respect the memory limit', () => {
   expect(lua.usedBytes).toBeLessThan(1024 * 1024);
 });
 
-test('what a script holds is limited, garbage is not, and the engine goes on', () => {
+test('the memory limit counts live data but not garbage, and the engine survives reaching it', () => {
   const { lua, run } = start();
   expect(run('local s = "x" while true do s = s .. s end')).toMatch(/^-ERR not enough memory/);
   expect(run('local t = {} for i = 1, 1e8 do t[i] = {} end')).toMatch(/^-ERR not enough memory/);
@@ -302,13 +302,13 @@ test('what a script holds is limited, garbage is not, and the engine goes on', (
   expect(lua.usedBytes).toBeLessThan(16 * 1024 * 1024);
 });
 
-test('an interpreter whose stack ran over throws, and is of no more use', () => {
+test('a stack overflow throws and leaves the interpreter unusable', () => {
   const { lua, run } = start();
   expect(() => run("return ('x'):rep(1e5):match(('x?'):rep(1e5))")).toThrow('Maximum call stack');
   expect(() => lua.compile(utf8('return 1'), 'abc')).toThrow('a script is running');
 });
 
-test('a library registers functions, which see all of redis only when they run', () => {
+test('a library registers functions, and the full redis API is available only while they run', () => {
   const { host, lua, reply } = start();
   const load = (source: string): string => (lua.load(utf8(source)) ? 'loaded' : reply('failed'));
   expect(
