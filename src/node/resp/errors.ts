@@ -21,7 +21,7 @@ export const ERRORS = {
   dbIndexOutOfRange: 'ERR DB index is out of range',
   firstDbInvalid: 'ERR invalid first DB index',
   secondDbInvalid: 'ERR invalid second DB index',
-  keptName: 'ERR no key may begin with these bytes, which mark keys of other databases',
+  keptName: 'ERR no key may begin with these bytes: the prefix is reserved for internal use',
   patternTooCostly: 'ERR pattern takes too long to match; shorten the parts between its wildcards',
   keyNotAdmitted: (name: string): string =>
     `ERR '${name}' tried to access a key that is not among its key arguments`,
@@ -192,7 +192,7 @@ export const ERRORS = {
   invalidFrequency: 'ERR Invalid FREQ value, must be >= 0 and <= 255',
   wrongPayload: 'ERR DUMP payload version or checksum are wrong',
   badData: 'ERR Bad data format',
-  timedHashNotDumped: 'ERR DUMP does not know the expiry of fields yet',
+  timedHashNotDumped: 'ERR DUMP does not support hashes with field expiry',
 
   // OBJECT
   lfuPolicy:
@@ -219,7 +219,7 @@ export const ERRORS = {
   noSuchFunction: 'ERR Function not found',
   /** Redis has no such limit. */
   librariesTooLarge: (bytes: number): string =>
-    `ERR libraries of functions may take ${bytes} bytes together`,
+    `ERR function libraries exceed the total limit of ${bytes} bytes; delete or shrink a library`,
   unknownOption: (option: string): string => `ERR Unknown option given: ${option}`,
   restorePolicy: 'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
   notAFunction: 'ERR given type is not a function',
@@ -249,8 +249,7 @@ export const ERRORS = {
     'BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.',
   noLua:
     'ERR This node has no interpreter for scripts: lua.wasm is missing. Run `npm run setup` where the node was installed, and restart it.',
-  scriptBroke:
-    'ERR The script was ended and rolled back: it needs more stack or memory than there is',
+  scriptBroke: 'ERR Script ended and rolled back: it ran out of stack or memory',
   invalidShebang: 'ERR Invalid script shebang',
   unknownScriptEngine: (name: string): string => `ERR Unexpected engine in script shebang: ${name}`,
   unknownShebangOption: (option: string): string => `ERR Unknown lua shebang option: ${option}`,
@@ -267,7 +266,8 @@ export const ERRORS = {
   deniedToScript: (why: string): string => `ERR ACL failure in script: ${why}`,
   readOnlyScript: 'ERR Write commands are not allowed from read-only scripts.',
   scriptCrossSlot: 'ERR Script attempted to access keys that do not hash to the same slot',
-  scriptMovingSlot: 'TRYAGAIN Slots are moving, so this script cannot write there now',
+  scriptMovingSlot:
+    'TRYAGAIN A slot migration is blocking writes from this script; retry the script',
   scriptForeignSlot: 'ERR Script attempted to access a non local key in a cluster node',
   commandTooLargeForScript: 'ERR The command exceeds client-query-buffer-limit; split it',
   replyTooLargeForScript: 'ERR The reply is too large for a script',
@@ -288,15 +288,16 @@ export const ERRORS = {
   notAllowedInCluster: (name: string): string => `ERR ${name} is not allowed in cluster mode`,
   noMemoryToProxy:
     'ERR max number of clients reached: this replica has no memory for another proxied connection; connect to the primary',
+  /** Redis has no such limit. Here, the logged effect of each element repeats the key. */
   tooManyForKey:
     'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
   outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
   /** Uses the OOM prefix, which clients already treat as "no more writes for now". */
   diskFull:
-    'OOM command not allowed: too few disks of the transaction log have room. Reads and deletes go on.',
+    'OOM command not allowed: too few disks of this shard have free space for the transaction log; delete keys or add storage. Reads and deletes still work.',
   /** Similar to Redis' min-replicas-max-lag: acknowledged writes have been waiting too long to reach a majority. */
   lossBound:
-    'NOREPLICAS Writes are refused until older ones are on disk in a majority: async-loss-bound-ms is reached.',
+    'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
   readOnlyReplica: "READONLY You can't write against a read only replica.",
   olderMembers:
     'ERR this command is refused until every member of the shard runs this version of Holdfast',
@@ -312,7 +313,7 @@ export const ERRORS = {
   clusterDownUnbound: 'CLUSTERDOWN Hash slot not served',
   clusterDownNoPrimary: 'CLUSTERDOWN Hash slot not served: this shard has no primary now',
   clusterDownPrimaryUnknown: "CLUSTERDOWN Hash slot not served: its shard's primary is not known",
-  clusterDownStale: 'CLUSTERDOWN This replica has lost touch with its primary',
+  clusterDownStale: 'CLUSTERDOWN This replica cannot reach its primary',
   noKeyArguments: 'ERR The command has no key arguments',
   invalidKeyArguments: 'ERR Invalid arguments specified for command',
   invalidCommandSpecified: 'ERR Invalid command specified',
@@ -446,5 +447,5 @@ export const MEMORY_ERRORS = {
   growth: (needed: number, maxmemory: number): string =>
     `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
   keys: (limit: number): string =>
-    `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; name fewer`,
+    `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; split the command`,
 } as const;

@@ -69,7 +69,7 @@ test('FUNCTION LOAD enforces the limit on the total size of all libraries', () =
     `${library(name, name)}\n--${'x'.repeat(9 * 1024 * 1024)}`;
   expect(client.send('FUNCTION', 'LOAD', large('a'))).toBe('$1\r\na\r\n');
   expect(client.send('FUNCTION', 'LOAD', large('b'))).toBe(
-    '-ERR libraries of functions may take 16777216 bytes together\r\n',
+    '-ERR function libraries exceed the total limit of 16777216 bytes; delete or shrink a library\r\n',
   );
   expect(client.send('FUNCTION', 'LOAD', 'REPLACE', large('a'))).toBe('$1\r\na\r\n');
   expect(names(client)).toBe('a a');

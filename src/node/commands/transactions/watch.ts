@@ -20,7 +20,7 @@ export const watch: CommandSpec = {
   group: 'transactions',
   since: '2.2.0',
   summary: 'Makes the next EXEC abort if any of the given keys changes first.',
-  complexity: 'O(1) a key',
+  complexity: 'O(1) per key',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   categories: ['transaction'],
   keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
