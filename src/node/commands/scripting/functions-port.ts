@@ -25,8 +25,8 @@ export interface FunctionsPort {
   /** Adds the libraries with these sources, either all or none. Returns an error message on failure. */
   add(sources: readonly Uint8Array[], policy: LoadPolicy): readonly LoadedLibrary[] | string;
   /**
-   * Returns true if a function has this name, ignoring case. Without an interpreter it is always true, and {@link run} reports the
-   * error.
+   * Returns true if a function has this name, ignoring case. Without an interpreter it is always true, and
+   * {@link run} reports the error.
    */
   has(name: string): boolean;
   /**
