@@ -9,7 +9,7 @@ const BOUND_MS = 300;
 /** Within so many milliseconds after the bound it shows that nothing is committed: a few ticks, by a slow clock. */
 const NOTICED_MS = 20;
 const REFUSED = new ReplyError(
-  'NOREPLICAS Writes are refused until older ones are on disk in a majority: async-loss-bound-ms is reached.',
+  'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
 );
 
 /** A serving shard whose other members' disks do not answer from now on: nothing is committed any more. */
