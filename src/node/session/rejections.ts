@@ -1,6 +1,6 @@
 /**
- * The answers to commands that do not run: what they say, what they do to an open transaction, and how they are
- * counted. Such an answer was found before the keyspace was read, so it leaves at once (rule W1).
+ * Replies to commands that are rejected before they run: writes the error, updates an open transaction and counts the
+ * rejection. Such a reply does not depend on the keyspace, so it waits for no commit (W1).
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { checkRights, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';
@@ -15,10 +15,16 @@ export type RejectionHost = Pick<ShardState, 'statistics' | 'users' | 'webReques
 
 const deniedAt: DeniedAt = { argument: 0 };
 
-/** They change what later commands do. Redis takes them while it loads, so clients do not wait for their replies. */
+/**
+ * Commands that change what later commands do. Redis accepts them while loading, so clients do not wait for their
+ * replies.
+ */
 const RELIED_ON: ReadonlySet<string> = new Set(['multi', 'watch', 'select']);
 
-/** The error for a command that the session's user may not run with these arguments, noted for ACL LOG; else null. */
+/**
+ * Returns the error if the session's user may not run this command, and records the denial in ACL LOG. Otherwise
+ * returns null.
+ */
 export function denialOf(
   session: ClientState,
   entry: CommandEntry,
@@ -43,8 +49,8 @@ export function whyDenied(
 }
 
 /**
- * Refuses a command (null: one that is in no table) before it ran. Breaks an open transaction; a refused EXEC ends
- * it.
+ * Rejects a command; `entry` is null for an unknown command. An open transaction is marked as failed, and a rejected
+ * EXEC discards it.
  */
 export function refuse(
   session: ClientState,
@@ -62,8 +68,8 @@ export function refuse(
 }
 
 /**
- * Refuses a command that comes before the member knows its users. Those may be known when the next one runs, which
- * was sent with it: so where that one would do something else without it, the connection ends.
+ * Rejects a command that arrives before the member has loaded its users. They may be loaded by the time the next
+ * pipelined command runs. If that command would behave differently without this one, the connection is closed.
  */
 export function refuseTooEarly(
   session: ClientState,
@@ -75,8 +81,8 @@ export function refuseTooEarly(
 }
 
 /**
- * Refuses what is in no table. A browser that a web page makes talk to us sends `POST` or `Host:` before what the page
- * wants to have run: as in Redis that ends the connection, with all that came with it.
+ * Rejects an unknown command. A web page can make a browser send commands in an HTTP request, after `POST` or `Host:`.
+ * As in Redis, these names close the connection and discard its remaining input.
  */
 export function refuseUnknown(session: ClientState, host: RejectionHost, args: Arguments): void {
   if (args.equalsIgnoreCase(0, 'POST') || args.equalsIgnoreCase(0, 'HOST:')) {
@@ -87,7 +93,7 @@ export function refuseUnknown(session: ClientState, host: RejectionHost, args: A
   }
 }
 
-/** Refuses a command that belongs elsewhere: as {@link refuse}, but EXEC gets the error as it is. */
+/** Rejects a command with a routing error. Like {@link refuse}, but EXEC gets the error itself instead of EXECABORT. */
 export function redirect(
   session: ClientState,
   host: RejectionHost,
@@ -99,7 +105,7 @@ export function redirect(
   answer(session, host, entry, error);
 }
 
-/** Answers an error that ends the connection: what comes after it cannot be understood, or is too much. */
+/** Replies with an error and closes the connection, because the remaining input is unparsable or too large. */
 export function endByError(
   session: ClientState,
   { statistics }: RejectionHost,

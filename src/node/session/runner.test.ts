@@ -5,7 +5,7 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { type TestClient, TestHost } from './testing/host.ts';
 
-/** `TAKE key`: blocks until the key is there, deletes it, and answers what it was; null when its time is over. */
+/** `TAKE key` blocks until the key exists, deletes it and returns its value, or returns null on a timeout. */
 const take: BlockedCommand = {
   awaits: { write: 0, locals: 0, replicas: 0 },
   tryAnswer({ args, keyspace, reply }) {
@@ -41,7 +41,7 @@ function setUp(): { host: TestHost; taker: TestClient; writer: TestClient } {
   return { host, taker: host.connect(), writer: host.connect() };
 }
 
-test('W1: the reply of a command that was woken waits for what it changed then', () => {
+test('W1: the reply of a woken command waits for the commit of its own write', () => {
   const { host, taker, writer } = setUp();
   expect(taker.send('take', 'k')).toBe('');
   expect(taker.session.lastWrite).toBe(0);
@@ -60,7 +60,7 @@ test('W1: the reply of a command that was woken waits for what it changed then',
   expect(writer.connection.take()).toBe('$-1\r\n');
 });
 
-test('W2: the reply of a command that was woken waits for what it saw of others', () => {
+test('W2: the reply of a woken command waits for the uncommitted writes that it read', () => {
   const { host, taker, writer } = setUp();
   taker.send('take', 'k');
   writer.send('set', 'k', 'v');
@@ -76,7 +76,7 @@ test('W2: the reply of a command that was woken waits for what it saw of others'
   expect(taker.connection.take()).toBe('$-1\r\n');
 });
 
-test('W4: each asking is a unit of its own, whether it answers or not', () => {
+test('W4: each retry of a blocked command is its own unit, whether or not it replies', () => {
   const { host, taker, writer } = setUp();
   taker.send('take', 'k');
   writer.send('get', 'other');
@@ -91,7 +91,7 @@ test('W4: each asking is a unit of its own, whether it answers or not', () => {
   expect(host.blocked.size).toBe(0);
 });
 
-test('what a connection sends behind a command that blocked runs after it was woken', () => {
+test('commands sent after a blocked command run after it is woken', () => {
   const { host, taker, writer } = setUp();
   taker.send('take', 'k');
   taker.send('exists', 'k');
@@ -102,7 +102,7 @@ test('what a connection sends behind a command that blocked runs after it was wo
   expect(taker.connection.take()).toBe('$1\r\nv\r\n:0\r\n');
 });
 
-test('W1: the reply to a write leaves when its index is committed', () => {
+test('W1: the reply to a write is sent when its batch is committed', () => {
   const host = new TestHost();
   host.durable = true;
   const client = host.connect();
@@ -115,7 +115,7 @@ test('W1: the reply to a write leaves when its index is committed', () => {
   expect(client.session.withholding).toBe(false);
 });
 
-test('W1: an error found before the keyspace was read leaves at once', () => {
+test('W1: an error detected before the keyspace is read is sent immediately', () => {
   const host = new TestHost();
   host.durable = true;
   const client = host.connect();
@@ -138,7 +138,7 @@ test('W2: a read of what another connection wrote waits for that write', () => {
   expect(reader.connection.take()).toBe('$1\r\nv\r\n$-1\r\n');
 });
 
-test('W2: a read of what nobody wrote waits for the lease alone', () => {
+test('W2: a read of a key without uncommitted writes waits only for the lease', () => {
   const host = new TestHost();
   host.durable = true;
   host.connect().send('set', 'k', 'v');
@@ -169,7 +169,7 @@ test('W2: replies without effect wait too: absent after DEL, a failed NX, WRONGT
   }
 });
 
-test('W2: what reads everything waits for the newest index', () => {
+test('W2: a command that reads the whole keyspace waits for the newest batch', () => {
   const host = new TestHost();
   host.durable = true;
   const writer = host.connect();
@@ -179,7 +179,7 @@ test('W2: what reads everything waits for the newest index', () => {
   expect(reader.session.withheldIndex).toBe(host.keyspace.openBatch);
 });
 
-test('with durability async a reply waits for the lease alone, whatever is not committed', () => {
+test('with async durability, a reply waits only for the lease, even with uncommitted writes', () => {
   const host = new TestHost();
   host.durable = true;
   host.waitsForCommit = false;

@@ -1,9 +1,9 @@
 /**
- * Runs commands for everybody: a client's, each of an EXEC, and one that blocked and may answer now. It is what they
- * run on ({@link CommandContext}). What they touched, and so what a reply waits for, the {@link Unit} knows; those that
- * have blocked are the {@link Waker}'s.
+ * Executes all commands: a client's command, each command of an EXEC, and a blocked command that is retried. The runner
+ * is the {@link CommandContext} that commands receive. {@link Unit} tracks what they touch and what their replies wait
+ * for, and {@link Waker} manages blocked commands.
  *
- * A host has one runner: commands run one after the other.
+ * Each host has one runner, so commands run one at a time.
  */
 import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';
@@ -43,7 +43,7 @@ export interface RunnerHost
 }
 
 const MINUS = 0x2d;
-/** With more than so many a command is timed each time. */
+/** A command with more arguments than this is always timed. */
 const MANY_ARGUMENTS = 64;
 const NO_ARGUMENTS = new Arguments();
 
@@ -54,7 +54,7 @@ interface PausedCommand {
   readonly session: Session;
   readonly entry: CommandEntry;
   readonly args: Arguments;
-  /** What it has made by now, and what they wait for is not known yet. */
+  /** The pushes that the script has created so far. Their batch is not decided yet. */
   readonly pushes: readonly Push[];
 }
 
@@ -70,7 +70,7 @@ export class Runner implements CommandContext {
   readonly node: NodePort;
   args = NO_ARGUMENTS;
   reply: ReplyWriter;
-  /** Of those whose command has blocked. */
+  /** Manages blocked commands. */
   readonly waker: Waker;
   readonly scripts: ScriptRunner;
   readonly #host: RunnerHost;
@@ -80,7 +80,7 @@ export class Runner implements CommandContext {
   /** The command that runs. */
   #entry: CommandEntry | null = null;
   #paused: PausedCommand | null = null;
-  /** What the client sent, while {@link args} has other names. */
+  /** The arguments as the client sent them, while {@link args} has the stored key names. */
   #given: Arguments | null = null;
 
   constructor(host: RunnerHost) {
@@ -96,7 +96,7 @@ export class Runner implements CommandContext {
 
   get session(): Session {
     const session = this.#session;
-    invariant(session !== null, 'a command runs for a connection');
+    invariant(session !== null, 'a command runs only for a session');
     return session;
   }
 
@@ -108,7 +108,7 @@ export class Runner implements CommandContext {
     return this.keyspace.places.of(this.session.database);
   }
 
-  /** The connection whose command changes keys now; null when it is none's. */
+  /** The connection whose write command is running; null if there is none. */
   get writer(): Session | null {
     return this.#entry !== null && this.#entry.isWrite ? this.#session : null;
   }
@@ -126,7 +126,7 @@ export class Runner implements CommandContext {
     else this.#finish(session, entry, args, from);
   }
 
-  /** The command has run, or blocks: ends its unit. */
+  /** Ends the unit of a command that has finished or blocked. */
   #finish(session: Session, entry: CommandEntry, args: Arguments, from: number): void {
     const { waker } = this;
     const touches = entry.touchesKeyspace;
@@ -146,7 +146,10 @@ export class Runner implements CommandContext {
     this.#host.endUnit(awaited);
   }
 
-  /** A script was ended and could not be undone alone: nothing of the unit is logged, and its reply is the error. */
+  /**
+   * Handles a terminated script that could not be rolled back: nothing of the unit is logged, and the reply is the
+   * error.
+   */
   #discardUnit(entry: CommandEntry, from: number, error: string): void {
     this.scripts.failedRollback = null;
     this.#unit.discard();
@@ -162,7 +165,7 @@ export class Runner implements CommandContext {
     this.#host.scriptPaused();
   }
 
-  /** Goes on for a while with the script that is paused. */
+  /** Runs the next time slice of the paused script. */
   resumeScript(): void {
     const paused = this.#paused;
     if (paused === null) return;
@@ -177,7 +180,7 @@ export class Runner implements CommandContext {
     }
     session.inLongScript = false;
     this.countIfError(entry, from);
-    // the client did not wait for it
+    // The client has disconnected.
     if (session.ended) this.reply.truncate(from);
     this.#finish(session, entry, args, from);
     if (session.ended) return;
@@ -185,7 +188,7 @@ export class Runner implements CommandContext {
     this.#host.resumeLater(session);
   }
 
-  /** What the paused script has done is about to be undone: its client is not answered. */
+  /** Abandons the paused script before its effects are undone, and closes its connection without a reply. */
   abandonScript(): void {
     const paused = this.#paused;
     if (paused === null) return;
@@ -208,31 +211,31 @@ export class Runner implements CommandContext {
     this.reply = outerReply;
   }
 
-  /** The newest batch that what runs now has read or made something of. */
+  /** The newest batch whose data the running unit has read or written. */
   get seenBatch(): number {
     return this.#unit.seenBatch;
   }
 
-  /** What the client sent whose script is paused. */
+  /** The arguments of the command whose script is paused. */
   get pausedArgs(): Arguments {
     return this.#paused?.args ?? this.args;
   }
 
-  /** What runs now runs for this connection, with these arguments; where its reply begins. */
+  /** Switches the runner to this session and these arguments. Returns the offset at which the reply starts. */
   goTo(session: Session, args: Arguments): number {
     this.#session = session;
     this.args = args;
-    // others may have written where its replies were going on
+    // Other sessions may have written to the shared reply buffer in the meantime.
     if (!session.ended) session.output.begin();
     this.reply = session.output.writer;
     return this.reply.length;
   }
 
-  /** Asks a command that blocked, for the connection that this went to; true when it has answered. */
+  /** Retries a blocked command of the session selected by {@link goTo}. Returns true if it replied. */
   ask(session: Session, command: BlockedCommand, entry: CommandEntry): boolean {
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
-    // a command that fails has answered with the error
+    // If the command throws, the error is its reply.
     let hasAnswered = true;
     this.#runOnKeys(session, entry, () => {
       hasAnswered = command.tryAnswer(this);
@@ -267,7 +270,7 @@ export class Runner implements CommandContext {
     transaction.close();
   }
 
-  /** Rights may have changed since it was queued. */
+  /** Runs one command of a transaction. Permissions may have changed since it was queued. */
   #callQueued(session: Session, entry: CommandEntry): void {
     const { args } = this;
     const denial = checkRights(session.user, entry, args, deniedAt);
@@ -298,7 +301,7 @@ export class Runner implements CommandContext {
     const long = entry.mayTakeLong || this.args.count > MANY_ARGUMENTS;
     const weight = statistics.begin(entry.id, long || slow.timesAll);
     const { run } = entry;
-    invariant(run !== undefined, 'only commands that can run are looked up');
+    invariant(run !== undefined, 'an admitted command has an implementation');
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
     this.#entry = entry;
     if (weight > 0) this.#runTimed(session, entry, run, weight);
@@ -313,7 +316,7 @@ export class Runner implements CommandContext {
     this.countIfError(entry, from);
   }
 
-  /** Apart from {@link #call}, where V8 has no inlining budget left for the clock and would box its readings. */
+  /** Separate from {@link #call}, where V8 has no inlining budget left for the clock and would box its readings. */
   #runTimed(
     session: Session,
     entry: CommandEntry,
@@ -332,8 +335,8 @@ export class Runner implements CommandContext {
   }
 
   /**
-   * Calls the function with the names that the keys of the connection's database have in the keyspace, and lets it
-   * touch only the keys that admission checked.
+   * Calls the command's function with the stored key names of the connection's database, and lets it touch only the
+   * keys that admission checked.
    */
   #runOnKeys(
     { database }: Session,
@@ -355,7 +358,7 @@ export class Runner implements CommandContext {
       reply.truncate(from);
       reply.error(line);
     } finally {
-      // a script survives a stack overflow inside a command that it calls
+      // A script survives a stack overflow inside a command that it calls.
       keyspace.admitted.end();
       this.args = given;
       this.#given = null;
@@ -380,7 +383,7 @@ export class Runner implements CommandContext {
     this.waker.databasesSwapped();
   }
 
-  /** Counts what was answered from `from` on if it is an error. */
+  /** Counts the reply at offset `from` if it is an error. */
   countIfError(entry: CommandEntry, from: number): void {
     const { reply } = this;
     if (reply.length === from || reply.bytes[from] !== MINUS) return;

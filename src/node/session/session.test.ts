@@ -4,7 +4,7 @@ import { APP_USER, CLOSED_DEFAULT, request, slotOfText, TestHost } from './testi
 
 // Input
 
-test('commands are found wherever the stream is cut', () => {
+test('commands are parsed wherever the input is split', () => {
   const bytes = new Uint8Array([
     ...request('set', 'k', 'v'),
     ...request('get', 'k'),
@@ -18,7 +18,7 @@ test('commands are found wherever the stream is cut', () => {
   }
 });
 
-test('what a client that goes away has sent of a request is dropped', () => {
+test('the partial request of a client that disconnects is freed', () => {
   const client = new TestHost().connect();
   client.raw(utf8('*2\r\n$3\r\nGET\r\n$1000\r\nk'));
   expect(client.session.heldInputBytes).toBeGreaterThan(0);
@@ -26,10 +26,10 @@ test('what a client that goes away has sent of a request is dropped', () => {
   expect(client.session.heldInputBytes).toBe(0);
 });
 
-test('keys seen ahead are forgotten when the read buffer is filled anew', () => {
+test('prefetched keys are discarded when the read buffer is refilled', () => {
   const client = new TestHost().connect();
   client.send('set', 'key:b', 'right');
-  // refused before their keys are looked up, so nothing has passed what was seen
+  // These commands are refused before their keys are looked up, so the prefetched keys stay unused.
   const refused = request('get', 'key:a', 'x');
   const buffer = new Uint8Array([...refused, ...refused]);
   client.raw(buffer);
@@ -40,7 +40,7 @@ test('keys seen ahead are forgotten when the read buffer is filled anew', () => 
   expect(client.connection.take()).toBe('$5\r\nright\r\n');
 });
 
-test('a protocol error is answered behind the replies before it, and closes', () => {
+test('a protocol error is sent after the earlier replies and closes the connection', () => {
   const client = new TestHost().connect();
   client.raw(utf8('PING\r\n*1\r\nnonsense\r\nPING\r\n'));
   expect(client.connection.take()).toBe("+PONG\r\n-ERR Protocol error: expected '$', got 'n'\r\n");
@@ -57,7 +57,7 @@ test('before authentication requests are kept small', () => {
 
 // The order of replies
 
-test('W3: nothing overtakes a withheld reply of its connection', () => {
+test('W3: no reply overtakes a pending reply of the same connection', () => {
   const host = new TestHost();
   host.durable = true;
   const client = host.connect();
@@ -69,7 +69,7 @@ test('W3: nothing overtakes a withheld reply of its connection', () => {
   expect(client.connection.take()).toMatch(/^\+OK\r\n\+PONG\r\n-ERR unknown/);
 });
 
-test('QUIT and a protocol error close only when the withheld replies before them have left', () => {
+test('QUIT and protocol errors close the connection only after its pending replies are sent', () => {
   const host = new TestHost();
   host.durable = true;
   for (const last of ['QUIT\r\n', '*1\r\nx\r\n']) {
@@ -96,7 +96,7 @@ test('W6: an aborted session sends nothing more', () => {
   expect(host.sessions.size).toBe(0);
 });
 
-test('W6: MULTI and WATCH entangle a session, a plain one is free', () => {
+test('W6: MULTI and WATCH mark a session as dependent on the primary role, and a read does not', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('get', 'k');
@@ -113,7 +113,7 @@ test('W6: MULTI and WATCH entangle a session, a plain one is free', () => {
 
 // W9
 
-test('W9: an overloaded host stops input; what came is kept and runs later', () => {
+test('W9: an overloaded host stops input, and buffered commands run later', () => {
   const host = new TestHost();
   const client = host.connect();
   host.overloaded = true;
@@ -139,7 +139,7 @@ test('W9: a client that does not read its replies is not read from', () => {
   expect(client.connection.paused).toBe(false);
 });
 
-test('W9: too many withheld bytes stop input until they have left', () => {
+test('W9: too many pending reply bytes stop input until they are sent', () => {
   const host = new TestHost();
   host.durable = true;
   const client = host.connect();
@@ -160,7 +160,7 @@ test('W9: too many withheld bytes stop input until they have left', () => {
 
 // Parking
 
-test('a parked command runs once when the host lets it, before what came after it', () => {
+test('a parked command runs once when the host allows it, before later commands', () => {
   const host = new TestHost();
   const client = host.connect();
   host.refusals.set(slotOfText('n'), { kind: 'park' });
@@ -175,7 +175,7 @@ test('a parked command runs once when the host lets it, before what came after i
   expect(client.connection.paused).toBe(false);
 });
 
-test('a parked command that may go while the connection has no room runs when it has', () => {
+test('a parked command that is released while the output is full runs when the output drains', () => {
   const host = new TestHost();
   const client = host.connect();
   host.refusals.set(slotOfText('n'), { kind: 'park' });
@@ -190,7 +190,7 @@ test('a parked command that may go while the connection has no room runs when it
   expect(client.connection.take()).toBe(':1\r\n');
 });
 
-test('what was parked may be refused in the end', () => {
+test('a parked command may be refused when it is retried', () => {
   const host = new TestHost();
   const client = host.connect();
   host.refusals.set(slotOfText('n'), { kind: 'park' });
@@ -214,7 +214,7 @@ test('in MULTI only EXEC is parked', () => {
 
 // Users
 
-test('the connections of a removed or disabled user are closed, others get the new rights', () => {
+test('connections of a removed or disabled user are closed, and others get the new permissions', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER, { ...APP_USER, name: 'gone' }]);
   const app = host.connect();
   const gone = host.connect();
@@ -229,7 +229,7 @@ test('the connections of a removed or disabled user are closed, others get the n
   expect(app.connection.state).toBe('destroyed');
 });
 
-test('a connection that never authenticated loses everything when the default user is closed', () => {
+test('an unauthenticated connection loses access when the default user requires authentication', () => {
   const host = new TestHost();
   const client = host.connect();
   expect(client.send('get', 'k')).toBe('$-1\r\n');

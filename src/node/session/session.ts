@@ -1,17 +1,17 @@
 /**
- * One client connection as a state machine: what of its input is consumed when, and when its replies leave. Each
- * request goes to `admission.ts`, which has it refused or run.
+ * Implements the state machine of one client connection. It decides when input is consumed and when replies are sent,
+ * and passes each request to `admission.ts`.
  *
- * What runs here is pure: the clock, the keyspace and the way to the log are the {@link SessionHost}'s. One
- * command allocates nothing but what it itself needs, and looks at no clock.
+ * This code does no I/O of its own: the clock, the keyspace and the log come from the {@link SessionHost}. It adds no
+ * allocation and no clock reading to a command.
  *
  * Invariants:
- * - each complete request gets exactly one reply in its place (none with CLIENT REPLY OFF or SKIP);
- * - the output is partitioned into ranges with the index that each waits for; nothing leaves past one that
- *   waits, not even an error that needs no waiting;
- * - input is consumed only while the connection is below its limits; what is not consumed is held, and the
- *   socket paused (W9);
- * - nothing that a client sends makes `feed` throw.
+ * - Each complete request gets exactly one reply, in order (none with CLIENT REPLY OFF or SKIP).
+ * - The output is divided into ranges, each with the batch that it waits for. Nothing overtakes a waiting range, not
+ *   even an error that depends on no batch.
+ * - Input is consumed only while the connection is below its limits. Otherwise it is buffered and the socket is paused
+ *   (W9).
+ * - No client input makes `feed` throw.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
@@ -41,14 +41,17 @@ export type SessionHost = ClientStateHost &
   Pick<ShardState, 'clientMemory' | 'overloaded' | 'turnMs'> &
   Pick<Scheduler<Session>, 'awaitTurn' | 'ended' | 'resumeLater'> & {
     readonly runner: { readonly waker: { forget(session: Session): void } };
-    /** What connections are sent unasked. The host releases it after the replies, and discards it at a step-down. */
+    /** The host releases pushes after the replies, and discards them at a step-down. */
     readonly pushes: Pushes;
-    /** Client-side caches. The host calls its `broadcast` before it releases pushes, and `forgetAll` when it must. */
+    /**
+     * Client tracking. The host calls `broadcast` before it releases pushes, and `forgetAll` if invalidations may be
+     * missed.
+     */
     readonly caches: Caches;
     readonly monitors: Monitors;
   };
 
-/** What a client has sent and was not run is never more: its parts have limits of their own. */
+/** An upper bound for input that has not run. Its parts already have lower limits. */
 const MOST_UNRUN_BYTES = 2 ** 31 - 1;
 /**
  * The most output that a connection may leave unsent while client memory is tight. A socket reports that it has
@@ -57,20 +60,23 @@ const MOST_UNRUN_BYTES = 2 ** 31 - 1;
 const TIGHT_UNSENT_BYTES = 64 * 1024;
 
 export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
-  /** The host's notes: it will release this session at the end of the turn; its place among the withheld, or -1. */
+  /**
+   * Set by the host: the session is released at the end of this iteration; its position among the pending sessions, or
+   * -1.
+   */
   awaited = false;
   withheldAt = -1;
-  /** Bytes of it that the host has added to its sum of withheld bytes. */
+  /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
   readonly input: Input;
   readonly memory: MemoryShare;
   readonly #decoder: RequestDecoder;
-  /** A command that the host wants later. */
+  /** The parked command, which the host has deferred. */
   #parkedEntry: CommandEntry | null = null;
   #parkedArgs: Arguments | null = null;
-  /** The host let the parked command go while the output had no room: it will not say so again. */
+  /** The host resumed the parked command while the output was full, and will not resume it again. */
   #parkedIsDue = false;
-  /** The client will send no more, and not all that he has sent was consumed. */
+  /** The client has half-closed the connection, and some of its input has not been consumed. */
   #lastHeld = false;
   #consuming = false;
   #ended = false;
@@ -87,9 +93,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.standingChanged();
   }
 
-  // What the shard calls.
+  // Methods that the shard calls.
 
-  /** bytes[start, end) arrived; they are not kept. Runs as many commands as it may, holds the rest. */
+  /** Receives bytes[start, end) without retaining the array. Runs as many commands as allowed and buffers the rest. */
   feed(bytes: Uint8Array, start: number, end: number): void {
     if (this.#ended || this.closing) return;
     this.lastInputMs = this.host.turnMs;
@@ -104,13 +110,15 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.memory.update();
   }
 
-  /** The client will send no more: closes when all has been answered. */
+  /** Handles a half-close: the connection closes after all commands have been answered. */
   endInput(): void {
     if (this.input.stopped && !this.blocked) this.#lastHeld = true;
     else this.closeAfterReply();
   }
 
-  /** Goes on with held input, if it may: after an overload, a park or {@link SessionHost.resumeLater}. */
+  /**
+   * Continues with buffered input, if allowed, after an overload, a parked command or {@link SessionHost.resumeLater}.
+   */
   resume(): void {
     if (!this.input.stopped || this.#consuming || this.#ended) return;
     if (this.blocked) return;
@@ -122,8 +130,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   }
 
   /**
-   * Sends the leading replies that wait for at most `index`: call it after commit and lease check. -1 sends what
-   * waits for neither, 0 what waits for the lease alone.
+   * Sends the leading replies that wait for at most batch `index`. Call it after the commit and the lease check. -1
+   * sends the replies that wait for neither, and 0 also those that wait only for the lease.
    */
   release(index: number): void {
     if (this.#ended) return;
@@ -163,12 +171,12 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return this.host.pushes.accepts(this);
   }
 
-  /** Some reply is withheld: it does not leave at once. */
+  /** Some reply is pending: it waits for a commit or for the lease. */
   get withholding(): boolean {
     return this.output.withholding;
   }
 
-  /** The highest index that a withheld reply waits for; -1 when none is withheld. */
+  /** The newest batch that a pending reply waits for; -1 if no reply is pending. */
   get withheldIndex(): number {
     return this.output.lastIndex;
   }
@@ -183,17 +191,17 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return this.input.stopped;
   }
 
-  /** Something's outcome would be lost with this member's role: withheld replies, MULTI, WATCH (rule W6). */
+  /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */
   get entangled(): boolean {
     return this.withholding || this.transaction.open || this.transaction.watchCount > 0;
   }
 
-  /** It is sent what others do: messages, commands, news of keys. */
+  /** The session receives pushes: Pub/Sub messages, MONITOR output or invalidations. */
   get listens(): boolean {
     return this.monitoring || this.tracking !== null || !this.subscribed.empty;
   }
 
-  /** Drops everything withheld and closes at once (rule W6, CLIENT KILL, a removed user). */
+  /** Discards all pending replies and closes immediately (W6, CLIENT KILL, a removed user). */
   override abort(): void {
     if (this.#ended) return;
     this.connection.destroy();
@@ -205,7 +213,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     else this.abort();
   }
 
-  /** Closes at once: it leaves too much unread. */
+  /** Closes the connection immediately because it has too much unread output. */
   cutOff(): void {
     this.host.statistics.replyCuts++;
     this.abort();
@@ -250,7 +258,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return this.#ended;
   }
 
-  /** Bytes of input held. */
+  /** The number of buffered input bytes. */
   get heldInputBytes(): number {
     return this.#decoder.heldBytes;
   }
@@ -270,30 +278,30 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.standingChanged();
   }
 
-  // What admission and the runner call.
+  // Methods that admission and the runner call.
 
-  /** Keeps the command until the host lets it go; what comes after it waits. */
+  /** Holds the command until the host resumes the session. Later commands wait behind it. */
   park(entry: CommandEntry, args: Arguments): void {
     this.#parkedEntry = entry;
-    // what was parked before is a copy already
+    // The arguments of a command that was parked before are already a copy.
     this.#parkedArgs = args === this.#decoder.args ? args.copy() : args;
     this.input.stop();
   }
 
-  /** A command waits for the host to let it go. */
+  /** A command is parked. */
   get parked(): boolean {
     return this.#parkedEntry !== null;
   }
 
   /**
-   * The client is served elsewhere from now on, by the same connection: ends this session, and gives all that he has
-   * sent and that was not run, from the parked command on.
+   * Ends this session without closing the connection, so that the client can be proxied to another member. Returns all
+   * input that has not run, starting with the parked command.
    */
   leave(): Uint8Array {
     const args = this.#parkedArgs;
     const unrun = new ReplyWriter(MOST_UNRUN_BYTES);
     if (args !== null) {
-      // as clients write requests
+      // Encode the parked command as a request again.
       unrun.array(args.count);
       for (let i = 0; i < args.count; i++) unrun.bulk(args.bytes, args.start(i), args.end(i));
     }
@@ -332,12 +340,12 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#consuming = true;
     output.begin();
     this.#retryParked();
-    // what the kernel has not taken does not change meanwhile
+    // `connection.bufferedBytes` does not change during this loop.
     const room = host.clientMemory.isOver
       ? -1
       : this.#mostUnsentBytes - this.connection.bufferedBytes;
     for (let done = 0; !this.closing && !this.#ended && !this.input.stopped; done++) {
-      // keys of other databases have other names
+      // Keys of other databases are stored under different names.
       if ((done & (LOOK_AHEAD_EVERY - 1)) === 0 && this.database === 0) {
         lookAhead(decoder, host.keyspace);
       }
@@ -375,7 +383,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     admitKnown(this, this.host, entry, args);
   }
 
-  /** The host has yet to let a parked command go. */
+  /** The host has not resumed the parked command yet. */
   get #waitsForHost(): boolean {
     return this.#parkedEntry !== null && !this.#parkedIsDue;
   }
@@ -403,7 +411,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (!this.subscribed.empty) this.host.publisher.subscriptions.forget(this);
     this.host.caches.leave(this);
     if (this.monitoring) this.host.monitors.delete(this);
-    // the command that runs may still read its arguments
+    // The running command may still read its arguments.
     if (!this.#consuming) this.#decoder.close();
     this.#parkedArgs = null;
     this.#parkedEntry = null;

@@ -1,18 +1,18 @@
-/** Sessions without cluster mode: any keys go together, and nothing is redirected. */
+/** Tests sessions in standalone mode, in which commands can combine any keys and nothing is redirected. */
 import { expect, test } from 'vitest';
 import { slotOfText, TestHost } from './testing/host.ts';
 
 function plainHost(): TestHost {
   const host = new TestHost();
   host.clusterMode = false;
-  // whoever asked about a slot would be sent away
+  // Any slot lookup for these keys would cause a redirect.
   for (const key of ['a', 'b', 'c']) {
     host.refusals.set(slotOfText(key), { kind: 'moved', endpoint: 'elsewhere:6379' });
   }
   return host;
 }
 
-test('keys of several slots go together in one command', () => {
+test('one command can use keys of several slots', () => {
   const client = plainHost().connect();
   expect(client.send('mset', 'a', 1, 'b', 2)).toBe('+OK\r\n');
   expect(client.send('mget', 'a', 'b', 'c')).toBe('*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n');
@@ -21,7 +21,7 @@ test('keys of several slots go together in one command', () => {
   expect(client.send('del', 'a', 'b', 'c')).toBe(':2\r\n');
 });
 
-test('and in one transaction, whose keys may be watched in several slots', () => {
+test('one transaction can use and watch keys of several slots', () => {
   const host = plainHost();
   const client = host.connect();
   client.send('watch', 'a', 'b');
@@ -37,7 +37,7 @@ test('and in one transaction, whose keys may be watched in several slots', () =>
   expect(client.send('get', 'a')).toBe('$1\r\n1\r\n');
 });
 
-test('a command on keys of several slots that blocks is woken by any of them', () => {
+test('a command blocked on keys of several slots is woken by any of them', () => {
   const host = plainHost();
   const client = host.connect();
   expect(client.send('blpop', 'a', 'b', 0)).toBe('');
@@ -45,7 +45,7 @@ test('a command on keys of several slots that blocks is woken by any of them', (
   expect(client.connection.take()).toBe('*2\r\n$1\r\nb\r\n$1\r\nx\r\n');
 });
 
-test('a script may use any keys, whether it names them or not, and say that it is not for clusters', () => {
+test('a script can use any keys, declared or not, and the no-cluster flag', () => {
   const client = plainHost().connect();
   const script = `redis.call('SET', KEYS[1], 1) redis.call('SET', KEYS[2], 2)
     redis.call('SET', 'c', 3) return redis.call('MGET', 'a', 'b', 'c')`;
@@ -54,7 +54,7 @@ test('a script may use any keys, whether it names them or not, and say that it i
   expect(client.send('eval', `#!lua flags=no-cluster\n${script}`, 2, 'a', 'b')).toBe(all);
 });
 
-test('it says that it is no cluster', () => {
+test('CLUSTER, HELLO and INFO report that cluster mode is disabled', () => {
   const client = plainHost().connect();
   const noCluster = '-ERR This instance has cluster support disabled\r\n';
   for (const line of [
@@ -71,7 +71,7 @@ test('it says that it is no cluster', () => {
   expect(client.send('info')).toMatch(/redis_mode:standalone\r\n(.*\r\n)*cluster_enabled:0\r\n/);
 });
 
-test('READONLY and READWRITE are taken, since a replica may be asked', () => {
+test('READONLY and READWRITE are accepted, because clients can read from a replica', () => {
   const client = plainHost().connect();
   expect(client.send('readonly')).toBe('+OK\r\n');
   expect(client.session.readOnly).toBe(true);
@@ -79,7 +79,7 @@ test('READONLY and READWRITE are taken, since a replica may be asked', () => {
   expect(client.session.readOnly).toBe(false);
 });
 
-test('SORT may look up keys, also such as its result replaces', () => {
+test('SORT can look up other keys, including the key that it stores into', () => {
   const client = plainHost().connect();
   client.send('rpush', 'l', 'a', 'b', 'c');
   client.send('mset', 'w:a', 2, 'w:b', 1, 'name:a', 'x', 'name:b', 'y');
@@ -89,7 +89,7 @@ test('SORT may look up keys, also such as its result replaces', () => {
   expect(client.send('lrange', 'name:a', 0, -1)).toBe('*3\r\n$0\r\n\r\n$1\r\ny\r\n$1\r\nx\r\n');
 });
 
-test('SCAN goes over all keys of each database, and comes to an end', () => {
+test('SCAN returns all keys of each database and terminates', () => {
   const client = plainHost().connect();
   for (const database of [0, 1, 15]) {
     client.send('select', database);

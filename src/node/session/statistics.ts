@@ -1,36 +1,42 @@
 /**
- * Counters of what this member's sessions ran, for INFO and metrics. Indexed by the command's id (see
- * `#node/acl/catalog.ts`), so that counting costs an addition.
+ * Counts the commands that this member has run, for INFO and metrics. The arrays are indexed by command ID (see
+ * `#node/acl/catalog.ts`), so counting costs one addition.
  */
 import { Latencies } from './latencies.ts';
 
-/** Redis' limit: more different error codes than this are counted together, against floods by made-up errors. */
+/**
+ * Redis' limit on distinct error codes, which guards against a flood of invented ones. Further codes count only toward
+ * the total.
+ */
 const ERROR_CODES_MAX = 128;
 
-/** Upper bounds of the duration buckets of metrics, in seconds; one more bucket holds what is above them. */
+/** Upper bounds of the duration histogram in the metrics, in seconds. One more bucket holds longer durations. */
 export const COMMAND_DURATION_BOUNDS_SECONDS: readonly number[] = [
   0.000005, 0.00001, 0.000025, 0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.01, 0.1, 1,
 ];
 
-/** The first calls of a command are timed, then every so many (a power of two) one, which counts for all of them. */
+/**
+ * The sampling interval, a power of two. The first calls of a command are all timed; later, one call represents this
+ * many.
+ */
 const TIMED_EVERY = 16;
 
 export class CommandStatistics {
   readonly calls: Float64Array;
-  /** Refused before they ran: arity, rights, routing… */
+  /** Rejected before they ran, for example for arity, permissions or routing. */
   readonly rejected: Float64Array;
   /** Ran and answered an error. */
   readonly failed: Float64Array;
-  /** Microseconds, of many calls estimated from those that are timed. */
+  /** Total duration in microseconds, estimated from the timed calls. */
   readonly microseconds: Float64Array;
   readonly errors = new Map<string, number>();
-  /** By command id, from its first call on. */
+  /** Indexed by command ID; created at the command's first call. */
   readonly #latencies: (Latencies | null)[];
   /** Commands that ran since the start. */
   processed = 0;
   inputBytes = 0;
   outputBytes = 0;
-  /** Bouts of input, and of output, of one connection. */
+  /** The number of socket reads and writes. */
   reads = 0;
   writes = 0;
   /** Error replies since the start. */
@@ -38,7 +44,7 @@ export class CommandStatistics {
   /** Connections that were closed because they sent too much in one request, or left too much unread. */
   queryCuts = 0;
   replyCuts = 0;
-  /** Turns of the event loop that had something to do, and how long they took, estimated from some of them. */
+  /** The number of event-loop iterations that had work, and their total duration, estimated by sampling. */
   turns = 0;
   turnMicroseconds = 0;
 
@@ -62,7 +68,10 @@ export class CommandStatistics {
     this.writes++;
   }
 
-  /** Command `id` runs. Returns for how many runs it is to be timed; 0: it is not, which `always` rules out. */
+  /**
+   * Counts a call of command `id`. Returns the sampling weight if the call must be timed, or 0. With `always`, it is
+   * always timed.
+   */
   begin(id: number, always: boolean): number {
     this.processed++;
     const calls = ++this.calls[id];
@@ -70,30 +79,30 @@ export class CommandStatistics {
     return (calls & (TIMED_EVERY - 1)) === 0 ? TIMED_EVERY : 0;
   }
 
-  /** Command `id`, which began, has blocked: it counts when it answers. */
+  /** Reverts {@link begin} for a command that has blocked. It is counted when it replies. */
   blocked(id: number): void {
     this.processed--;
     this.calls[id]--;
   }
 
-  /** One run of command `id` took `durationMs` and stands for `weight` runs. */
+  /** Records a call of command `id` that took `durationMs` and represents `weight` calls. */
   observe(id: number, durationMs: number, weight: number): void {
     this.microseconds[id] += durationMs * 1000 * weight;
     const latencies = (this.#latencies[id] ??= new Latencies());
     latencies.add(durationMs, weight);
   }
 
-  /** A turn begins to end; true: say how long it took. */
+  /** Counts an event-loop iteration. Returns true if the caller must time it and call {@link observeTurn}. */
   countTurn(): boolean {
     return (++this.turns & (TIMED_EVERY - 1)) === 0;
   }
 
-  /** A turn of which {@link countTurn} wanted to know took so long. */
+  /** Records the duration of an iteration that {@link countTurn} sampled. */
   observeTurn(durationMs: number): void {
     this.turnMicroseconds += durationMs * 1000 * TIMED_EVERY;
   }
 
-  /** Everything goes back to 0 (CONFIG RESETSTAT). */
+  /** Resets all counters (CONFIG RESETSTAT). */
   reset(): void {
     this.calls.fill(0);
     this.rejected.fill(0);
@@ -113,7 +122,7 @@ export class CommandStatistics {
     this.turnMicroseconds = 0;
   }
 
-  /** How long runs of command `id` took; null when there were none. */
+  /** Returns the latency histogram of command `id`; null if it was never called. */
   latenciesOf(id: number): Latencies | null {
     return this.#latencies[id];
   }

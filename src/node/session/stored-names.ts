@@ -1,6 +1,6 @@
 /**
- * What a command's function is called with when its database is in another place than 0: the same arguments, with the
- * names under which the keyspace has their keys (`#node/keyspace/databases.ts`). Only the function sees these names.
+ * Rewrites a command's key arguments to the names under which the keyspace stores them. Keys of every physical database
+ * except 0 have a prefix (`#node/keyspace/databases.ts`). Only the command's function sees these names.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -8,17 +8,17 @@ import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { PREFIX_LENGTH, PREFIXES } from '#node/keyspace/databases.ts';
 import { Arguments } from '#node/resp/arguments.ts';
 
-/** Larger ones are not kept for the next command. */
+/** A larger buffer is not kept for the next command. */
 const KEPT_BYTES = 64 * 1024;
 
 const keys = new KeyPositions();
-/** Copied into the buffer; used again by the next command. */
+/** The rewritten arguments, which point into `buffer`. The next command reuses them. */
 const stored = new Arguments();
 let buffer = new Uint8Array(KEPT_BYTES);
-/** The order of key positions is that of the specs. */
+/** A set, because key positions come in the order of the key specs, not in argument order. */
 const isKey = new Set<number>();
 
-/** Valid until the next call. */
+/** Returns the arguments with stored key names. The result is valid until the next call. */
 export function withStoredNames(entry: CommandEntry, args: Arguments, place: number): Arguments {
   if (place === 0 || !entry.looksUpKeys) return args;
   const { keyAt } = entry;

@@ -1,13 +1,13 @@
 /**
- * Client-side caches (CLIENT TRACKING): who may have cached what, and how he is told that it has changed.
+ * Implements client-side caching (CLIENT TRACKING): records which clients may have cached which keys, and sends them
+ * invalidations.
  *
  * Invariants:
- * - a value that a client has, and that is not told to be outdated, is remembered here: in the table of keys, or by the
- *   prefix that he follows;
- * - that a key has changed is told when the change is committed, after the replies of that commit (W10), so that it
- *   never comes before a value that it outdates;
- * - a connection is sent only the names of keys that its user may read;
- * - what was not told when this member stepped down, or lost its lease, is made up for by {@link Caches.forgetAll}.
+ * - Every cached value that has not been invalidated is tracked, either in the key table or by a BCAST prefix.
+ * - An invalidation is sent when the change is committed, after the replies of that commit (W10). It therefore never
+ *   overtakes the value that it invalidates.
+ * - A connection is sent only the names of keys that its user may read.
+ * - {@link Caches.forgetAll} replaces the invalidations that are lost when this member steps down or loses its lease.
  */
 import { fromLatin1, latin1, passingBytes } from '#base/bytes.ts';
 import { KEY_READ } from '#node/acl/selector.ts';
@@ -49,12 +49,12 @@ interface TrackingClient extends PushTarget {
   abort(): void;
 }
 
-/** Where connections that speak RESP2 are told. */
+/** The channel on which RESP2 connections receive invalidations. */
 const CHANNEL = fromLatin1('__redis__:invalidate');
 /** Heap memory of a changed key that waits for the broadcast, besides its name. */
 const CHANGED_KEY_BYTES = 80;
 
-/** A connection that is told of changes, as long as it is. */
+/** The tracking state of one connection, which exists while tracking is on. */
 export class Tracking implements TrackingState {
   readonly mode: TrackingMode;
   caching = false;
@@ -72,10 +72,10 @@ export class Tracking implements TrackingState {
   }
 }
 
-/** Those who are told of all keys that begin alike. */
+/** The BCAST clients of one key prefix, and its pending invalidations. */
 interface Prefix {
   readonly followers: Set<TrackingClient>;
-  /** Keys that have changed in this turn, each with who changed it last, if it was a client. */
+  /** Keys changed in this event-loop iteration, each with the client that changed it last, if any. */
   readonly changed: Map<string, TrackingClient | null>;
   /** Too many keys have changed to list them: followers are sent an invalidation of all keys. */
   overflowed: boolean;
@@ -93,14 +93,14 @@ export class Caches implements ChangeListener {
   #anyToBroadcast = false;
   /** Memory of the changed keys of all prefixes, in bytes. */
   #changedBytes = 0;
-  /** What the newest of them waits for. */
+  /** The batch that the newest of those changes waits for. */
   #broadcastAfter = WAITS_FOR_LEASE;
 
   constructor(host: TrackingHost) {
     this.#host = host;
   }
 
-  /** Connections that are told of changes. */
+  /** The number of connections with tracking on. */
   get size(): number {
     return this.#sessions.size;
   }
@@ -128,7 +128,7 @@ export class Caches implements ChangeListener {
     }
   }
 
-  /** The connection is told of nothing any more. */
+  /** Turns tracking off for a connection. */
   leave(session: TrackingClient): void {
     const { tracking } = session;
     if (tracking === null) return;
@@ -155,7 +155,7 @@ export class Caches implements ChangeListener {
     if (!readsAnyKey(session)) this.#tell(session, null, this.#afterReplies(session));
   }
 
-  /** A command of a connection that tracks has run. */
+  /** Records the keys that a tracking connection's command has read. */
   ran(session: TrackingClient, tracking: Tracking, entry: CommandEntry, args: Arguments): void {
     if (entry.isReadOnly && entry.hasKeys && remembers(tracking)) {
       extractKeys(entry.spec, args, keyPositions);
@@ -165,15 +165,15 @@ export class Caches implements ChangeListener {
         this.keepWithinLimit();
       }
     }
-    // CLIENT CACHING is about one command, or one transaction
+    // CLIENT CACHING applies to one command or one transaction.
     if (!session.transaction.open && entry.container?.name !== 'client') tracking.caching = false;
   }
 
-  // ChangeListener: called in the middle of a change, when the keyspace must be left alone.
+  // ChangeListener methods. They are called in the middle of a change and must not access the keyspace.
 
   changed(storedName: string): void {
     const { runner, sessions } = this.#host;
-    // as in Redis, a name means the keys of all databases
+    // As in Redis, a tracked name covers that key in all databases.
     const key = ownNameOf(storedName);
     if (key === null) return;
     const readers = this.keys.take(key);
@@ -192,7 +192,7 @@ export class Caches implements ChangeListener {
       if (this.#changedBytes > this.keys.limitBytes) state.overflowed = true;
       else state.changed.set(key, runner.writer);
       this.#anyToBroadcast = true;
-      // a change that is taken back waits for nothing, but there may be others
+      // A change made by an undo waits for no batch, but other changes in this broadcast may.
       this.#broadcastAfter = Math.max(this.#broadcastAfter, this.#changeAwaits);
     }
   }
@@ -202,7 +202,7 @@ export class Caches implements ChangeListener {
     for (const session of this.#sessions) this.#tell(session, null, this.#changeAwaits);
   }
 
-  /** Tells those who follow prefixes; to be called once a turn, before pushes are released. */
+  /** Queues the invalidations for BCAST clients. Call it once per event-loop iteration, before pushes are released. */
   broadcast(): void {
     if (!this.#anyToBroadcast) return;
     this.#anyToBroadcast = false;
@@ -224,12 +224,13 @@ export class Caches implements ChangeListener {
   }
 
   /**
-   * Whoever caches is to forget everything, at once: changes may go on without this member knowing of them, or being
-   * able to tell. What is remembered stays: values that were read may still be on their way.
-   * @param committed replies that wait for more have not left
+   * Immediately invalidates all client-side caches, because this member may miss changes or be unable to report them.
+   * Tracked keys are kept, because values that were read may still be in flight.
+   *
+   * @param committed the newest committed batch. Replies that wait for a later batch have not been sent.
    */
   forgetAll(committed: number): void {
-    // at a step-down: keys whose changes nobody may hear of any more
+    // After a step-down, these changes must not be revealed.
     for (const prefix of this.#prefixes.values()) {
       prefix.changed.clear();
       prefix.overflowed = false;
@@ -240,13 +241,13 @@ export class Caches implements ChangeListener {
     for (const session of this.#sessions) {
       const target = this.#targetOf(session);
       if (target === null) {
-        // who had somebody to be told by, and has nobody any more, can only learn it this way
+        // A client whose redirect target is gone can only be invalidated by closing its connection.
         if (session.tracking?.redirectBroken === true) session.abort();
         continue;
       }
       const after = target.pushes?.after ?? LEAVES_AT_ONCE;
       if (target.withholding && (after === WAITS_FOR_LEASE || after > committed)) {
-        // it does not know yet that it will be told anything
+        // The reply that enables pushes is still pending, so the client does not expect an invalidation yet.
         target.abort();
         session.abort();
         continue;
@@ -256,13 +257,13 @@ export class Caches implements ChangeListener {
     }
   }
 
-  /** What a push about a change waits for that happens now. */
+  /** The batch that the invalidation for a change made now waits for. */
   get #changeAwaits(): number {
     const { keyspace, waitsForCommit } = this.#host;
     return keyspace.recording && waitsForCommit ? keyspace.openBatch : WAITS_FOR_LEASE;
   }
 
-  /** Keys that are too many are told as if they had changed. To be called when the limit has changed. */
+  /** Evicts tracked keys above the limit and sends invalidations for them. Also call it when the limit changes. */
   keepWithinLimit(): void {
     const { sessions } = this.#host;
     for (let key = this.keys.surplus; key !== null; key = this.keys.surplus) {
@@ -281,14 +282,14 @@ export class Caches implements ChangeListener {
     return Math.max(WAITS_FOR_LEASE, newestBatch, keyspace.awaitedBatch, output.lastIndex);
   }
 
-  /** Tells a connection, or the one that is told in its place, that these keys have changed; null for all. */
+  /** Queues an invalidation of `keys` (null for all keys) for a connection or its redirect target. */
   #tell(session: TrackingClient, keys: readonly string[] | null, awaited: number): void {
     const readable = keys === null ? null : readableKeys(session, keys);
     if (readable?.length === 0) return;
     const target = this.#targetOf(session);
     if (target !== null) {
       if (!target.acceptsPush()) return;
-      // a redirect target that may not see a name must still invalidate it
+      // A redirect target that may not see a key name must still invalidate that key.
       const hidesAny =
         readable !== null &&
         target !== session &&
@@ -299,7 +300,7 @@ export class Caches implements ChangeListener {
     }
   }
 
-  /** Who is told what concerns this connection; null when nobody can be. */
+  /** Returns the connection that receives this connection's invalidations; null if there is none. */
   #targetOf(session: TrackingClient): TrackingClient | null {
     const { tracking } = session;
     const redirect = tracking?.mode.redirect ?? 0;
@@ -331,7 +332,7 @@ function keyPatternsOf({ authRequired, user }: TrackingClient): string {
   return authRequired ? '' : user.selectors.map((one) => one.describeKeys()).join(' ');
 }
 
-/** Are the reads of the command that has run remembered? */
+/** Whether the keys read by the current command are tracked. */
 function remembers({ mode, caching }: Tracking): boolean {
   if (mode.prefixes !== null) return false;
   return mode.reads === 'all' || caching === (mode.reads === 'optin');

@@ -1,6 +1,6 @@
 /**
- * Publishes what happens to keys (`notify-keyspace-events`): to subscribers of this member alone, as in a Redis
- * Cluster, and no sooner than it is committed (W10).
+ * Publishes keyspace notifications (`notify-keyspace-events`). As in Redis Cluster, only this member's subscribers
+ * receive them. A notification is sent after its change is committed (W10).
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { DATABASE_COUNT, ownNameStart, placeOf } from '#node/keyspace/databases.ts';
@@ -14,7 +14,7 @@ interface NotificationsHost extends Pick<ShardState, 'keyspace' | 'waitsForCommi
   readonly runner: { readonly scripts: { readonly running: boolean } };
 }
 
-/** By database. */
+/** Channel name prefixes, indexed by database. */
 const BY_KEY = channels('keyspace');
 const BY_EVENT = channels('keyevent');
 
@@ -24,7 +24,8 @@ export function publishKeyEvents(host: NotificationsHost): void {
   const { subscriptions } = publisher;
   events.taker = (event: KeyEvent, bytes: Uint8Array, start: number, end: number) => {
     if (subscriptions.count('channel') + subscriptions.count('pattern') === 0) return;
-    // what the command has changed and read up to now, the event's reason among it; a script may yet be taken back
+    // Wait for everything that the command has read and changed so far, which includes the event's cause. A script's
+    // events wait for the end of its unit, because the script may still be rolled back.
     const reason = host.waitsForCommit ? keyspace.awaitedBatch : WAITS_FOR_LEASE;
     const awaited = runner.scripts.running ? undefined : reason;
     const key = bytes.slice(ownNameStart(bytes, start, end), end);

@@ -1,6 +1,7 @@
 /**
- * MONITOR: connections that are sent each command that runs here, as Redis words it, after it has run. What was
- * refused, what administrates, and secrets are not shown. Who takes too little is cut off, as with any push.
+ * Implements MONITOR: sends each command, after it has run, to the monitoring connections in Redis' format. Refused
+ * commands, admin commands and secrets are not shown. A monitor that reads too slowly is disconnected, as with any
+ * push.
  */
 import { ByteWriter, fromLatin1, utf8 } from '#base/bytes.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -26,11 +27,11 @@ const SPACE = 0x20;
 const LAST_PRINTABLE = 0x7e;
 const REDACTED = utf8('"(redacted)"');
 const LINE_END = utf8('\r\n');
-/** How each byte stands within quotes. */
+/** The escape sequence of each byte inside quotes. */
 const ESCAPED = Array.from({ length: 256 }, (_, byte) => fromLatin1(escaped(byte)));
 
 export class Monitors {
-  /** Somebody monitors. */
+  /** At least one connection is in MONITOR mode. */
   any = false;
   readonly #host: MonitorsHost;
   readonly #sessions = new Set<MonitorClient>();
@@ -53,7 +54,9 @@ export class Monitors {
     return this.#sessions.has(session);
   }
 
-  /** The command that runs, of this connection or of its script, is over; or a script begins. */
+  /**
+   * Reports a command of a connection or of its script after it has run. A script itself is reported before it starts.
+   */
   show(
     { database, remoteAddress }: MonitorClient,
     { isMonitored, spec }: CommandEntry,
@@ -65,7 +68,7 @@ export class Monitors {
     const line = new ByteWriter(256);
     const sender = ofScript ? 'lua' : remoteAddress;
     line.raw(utf8(`+${(clock.wallMs() / 1000).toFixed(6)} [${database} ${sender}]`));
-    // a longer line is too much for everybody: it need not be whole
+    // A longer line exceeds the hard limit of every monitor, so it need not be complete.
     for (let i = 0; i < args.count && line.length <= limits.pushes.hardBytes; i++) {
       line.uint8(SPACE);
       if (spec.hides?.(args, i) === true) line.raw(REDACTED);

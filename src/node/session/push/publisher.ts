@@ -1,6 +1,6 @@
 /**
- * Gives messages to the subscribers of this member, and to the members that have further ones. A message is encoded
- * once for each protocol, however many get it.
+ * Delivers Pub/Sub messages to this member's subscribers and relays them to other members. A message is encoded once
+ * per protocol version, regardless of the number of subscribers.
  */
 import { latin1 } from '#base/bytes.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
@@ -17,7 +17,10 @@ export interface Listener extends Subscriber {
   dropShardChannel(name: Uint8Array): void;
 }
 
-/** Tells other members of a message: all, or those of this shard. The push waits as the ones to subscribers here. */
+/**
+ * Sends a message to all other members, or only to those of this shard. It waits for the same batch as the local
+ * pushes.
+ */
 export type Relay = (channel: Uint8Array, payload: Uint8Array, ofShard: boolean) => void;
 
 export class Publisher {
@@ -26,7 +29,7 @@ export class Publisher {
   readonly #relay: Relay;
   readonly #mostBytes: number;
 
-  /** @param mostBytes that all subscriptions may take */
+  /** @param mostBytes the memory limit for all subscriptions. */
   constructor(pushes: Pushes, relay: Relay, mostBytes: number) {
     this.#pushes = pushes;
     this.#relay = relay;
@@ -38,8 +41,8 @@ export class Publisher {
   }
 
   /**
-   * PUBLISH and SPUBLISH, by the command that runs: the message waits for all that its unit reads and changes, and for
-   * the earlier writes of its connection. Returns how many subscriptions of this member it goes to.
+   * Implements PUBLISH and SPUBLISH. The message waits for everything that the running unit reads and changes, and for
+   * the earlier writes of its connection. Returns the number of matching subscriptions on this member.
    */
   publish(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): number {
     this.#relay(channel, payload, ofShard);
@@ -47,8 +50,9 @@ export class Publisher {
   }
 
   /**
-   * To the subscribers of this member alone.
-   * @param awaited the batch that the message waits for (see {@link Push}); left out: as {@link publish}
+   * Delivers a message to this member's subscribers only.
+   *
+   * @param awaited the batch that the message waits for (see {@link Push}). If omitted, it waits as in {@link publish}.
    */
   deliver(channel: Uint8Array, payload: Uint8Array, ofShard: boolean, awaited?: number): number {
     const { subscriptions } = this;
@@ -68,7 +72,7 @@ export class Publisher {
     return receivers;
   }
 
-  /** The slots of these shard channels are another shard's now: their subscribers are told, and are none any more. */
+  /** Unsubscribes and notifies the subscribers of shard channels whose slots have migrated to another shard. */
   slotsLeft(isGone: (channel: Uint8Array) => boolean): void {
     const { subscriptions } = this;
     for (const { name, subscribers } of subscriptions.topics('shard-channel')) {

@@ -1,11 +1,14 @@
-/** A push, the queue of pushes that a connection has not sent yet, and the limits of that queue. */
+/**
+ * Defines a push (data that is not a reply, such as a Pub/Sub message), the per-connection queue of unsent pushes, and
+ * the limits of that queue.
+ */
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 
-/** Redis' `client-output-buffer-limit` of class `pubsub`: what a connection may have waiting. */
+/** The limits on a connection's backlog: Redis' `client-output-buffer-limit` for the class `pubsub`. */
 export interface PushLimits {
-  /** Above this it is cut off at once. */
+  /** Above this, the connection is closed immediately. */
   readonly hardBytes: number;
-  /** Above this it is cut off after {@link softMs}. */
+  /** Above this, the connection is closed after {@link softMs}. */
   readonly softBytes: number;
   readonly softMs: number;
 }
@@ -17,20 +20,20 @@ export const PUSH_LIMITS: PushLimits = {
   softMs: 60_000,
 };
 
-/** What a push beyond its bytes takes in each queue. */
+/** The memory overhead of a push in each queue that holds it. */
 const OVERHEAD_BYTES = 16;
 /** Heap memory of a push and its byte array, without the bytes. */
 export const PUSH_OBJECT_BYTES = 512;
-/** Pushes that have left are cut off the array when there are so many. */
+/** The array is compacted when at least this many pushes have been sent. */
 const MOST_PASSED = 1024;
 
-/** One push, for any number of connections that speak the same protocol. */
+/** One push, shared by any number of connections that use the same protocol version. */
 export class Push {
-  /** RESP; not to be changed. */
+  /** The RESP encoding, which must not be modified. */
   readonly bytes: Uint8Array;
-  /** The batch that it waits for, or one of the two of connection/pending-replies.ts. */
+  /** The batch that the push waits for, or `LEAVES_AT_ONCE` or `WAITS_FOR_LEASE`. */
   awaited: number;
-  /** What it tells of was taken back: it leaves no more. */
+  /** The command that caused the push was rolled back, so the push is skipped. */
   isVoid = false;
   /** The first queue that got it. Its bytes are shared, so they count as memory of this queue only. */
   owner: PushQueue | null = null;
@@ -41,19 +44,19 @@ export class Push {
   }
 }
 
-/** The pushes of one connection, or for another member, that have not left. */
+/** The unsent pushes for one connection or for another member. */
 export class PushQueue {
-  /** Bytes of them. */
+  /** The total size of the queued pushes. */
   bytes = 0;
   /** The memory that is attributed to this queue, in bytes; see {@link Push.owner}. */
   ownBytes = 0;
-  /** They leave after what waits for this: the reply that turned them on. */
+  /** The batch of the reply that enabled these pushes. No push is sent before that reply. */
   after = LEAVES_AT_ONCE;
-  /** Monotonic time since which the backlog is above the soft limit; 0: it is not. */
+  /** The monotonic time at which the backlog exceeded the soft limit; 0 if it is below. */
   aboveSinceMs = 0;
-  /** Too much was waiting, and is gone: the connection is to be cut off. */
+  /** The backlog was too large and was dropped. The connection must be closed. */
   overflowed = false;
-  /** The host's note: it looks after this queue. */
+  /** The queue is registered to be checked at the next release. */
   awaited = false;
   readonly #pushes: Push[] = [];
   #first = 0;
@@ -81,7 +84,7 @@ export class PushQueue {
     this.overflowed = true;
   }
 
-  /** Takes the first push if it waits for at most `index`. */
+  /** Removes and returns the first push if it waits for at most batch `index`. */
   take(index: number): Push | null {
     let push = this.#takeFirst(index);
     while (push?.isVoid === true) push = this.#takeFirst(index);
@@ -96,7 +99,7 @@ export class PushQueue {
     this.ownBytes -= this.#ownBytesOf(push);
     this.#first++;
     if (this.#pushes.length === 1) {
-      // most often; the array keeps its room
+      // The common case. `pop` keeps the capacity of the array.
       this.#pushes.pop();
       this.#first = 0;
     } else if (this.#first === this.#pushes.length) {

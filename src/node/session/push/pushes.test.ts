@@ -19,7 +19,7 @@ function setUp(): {
   return { host, client, push };
 }
 
-test('W10: a push that waits for a commit leaves with it, and holds back no reply', () => {
+test('W10: a push that waits for a commit is sent at that commit and delays no reply', () => {
   const { host, client, push } = setUp();
   push('>a', host.keyspace.openBatch);
   host.pushes.release(LEAVES_AT_ONCE);
@@ -28,7 +28,7 @@ test('W10: a push that waits for a commit leaves with it, and holds back no repl
   expect(client.connection.take()).toBe('>a');
 });
 
-test('at a commit replies leave first, then pushes, in the order in which they were made', () => {
+test('at a commit, replies are sent first, then pushes in the order in which they were created', () => {
   const { host, client, push } = setUp();
   push('>a', host.keyspace.openBatch);
   push('>b', LEAVES_AT_ONCE);
@@ -41,7 +41,7 @@ test('at a commit replies leave first, then pushes, in the order in which they w
   expect(client.connection.take()).toBe('>later');
 });
 
-test('pushes of before a change of what is pushed leave before its reply, later ones after it', () => {
+test('pushes from before a protocol change precede its reply, and later pushes follow it', () => {
   const { host, client, push } = setUp();
   push('*before', host.keyspace.openBatch);
   expect(client.send('hello', '3')).toBe('');
@@ -52,7 +52,7 @@ test('pushes of before a change of what is pushed leave before its reply, later 
   expect(client.connection.take()).toMatch(/^\*before%7\r\n[^]*>after$/);
 });
 
-test('after a step-down no push of before leaves', () => {
+test('a step-down discards all unsent pushes', () => {
   const { host, client, push } = setUp();
   push('>lost', host.keyspace.openBatch);
   host.pushes.discard();
@@ -61,7 +61,7 @@ test('after a step-down no push of before leaves', () => {
   expect(client.connection.take()).toBe('>new');
 });
 
-test('who takes too little is cut off: at once at the hard limit, at the soft one after its time', () => {
+test('a slow reader is disconnected immediately at the hard limit, and after a delay at the soft limit', () => {
   const { host, client, push } = setUp();
   const other = host.connect();
   host.limits = { ...host.limits, pushes: { hardBytes: 1000, softBytes: 100, softMs: 5000 } };
@@ -71,7 +71,7 @@ test('who takes too little is cut off: at once at the hard limit, at the soft on
   host.nowMs += 4999;
   host.pushes.tick(host.nowMs);
   expect(client.connection.state).toBe('open');
-  // below the limit for a moment: the time begins anew
+  // Dropping below the limit restarts the timer.
   client.connection.bufferedBytes = 0;
   host.pushes.tick(host.nowMs);
   client.connection.bufferedBytes = 101;

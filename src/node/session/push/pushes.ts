@@ -1,15 +1,14 @@
 /**
- * Pushes: what connections are sent without having asked for it there and then, such as messages. Each connection has
- * a queue of its own for them, beside its replies: a push that waits for a commit holds back no reply.
+ * Sends pushes: data that is not a direct reply, such as Pub/Sub messages. Each connection has a push queue that is
+ * separate from its replies, so a push that waits for a commit delays no reply.
  *
  * Invariants:
- * - a push leaves when the batch that it waits for is committed (see connection/pending-replies.ts), and after the
- * replies of that
- *   commit (rule W10);
- * - the pushes of one connection leave in the order in which they were made;
- * - the backlog of a connection is bounded, by {@link PushLimits}: who takes too little is cut off, and is nobody
- *   else's trouble;
- * - after {@link Pushes.discard} nothing of before leaves.
+ * - A push is sent when its batch is committed (see connection/pending-replies.ts), after the replies of that commit
+ *   (W10).
+ * - The pushes of one connection are sent in the order in which they were created.
+ * - {@link PushLimits} bound each connection's backlog. A slow reader is disconnected and does not affect other
+ *   clients.
+ * - No push created before {@link Pushes.discard} is sent after it.
  */
 import type { Clock } from '#base/clock.ts';
 import { ReplyWriter } from '#node/resp/reply.ts';
@@ -31,7 +30,7 @@ export interface PushTarget {
   cutOff(): void;
 }
 
-/** So many bytes of small pushes are sent as one. */
+/** Small pushes are combined into writes of up to this many bytes. */
 const JOINED_BYTES = 64 * 1024;
 /** The push waits for what the running unit has read or changed, which is known at its end. */
 const UNDECIDED = Number.POSITIVE_INFINITY;
@@ -44,16 +43,16 @@ export interface PushHost {
   readonly limits: { readonly pushes: PushLimits };
 }
 
-/** All connections with pushes that have not left. */
+/** Tracks all connections that have unsent pushes. */
 export class Pushes {
-  /** Connections that were cut off because they took too little. */
+  /** The number of connections closed for reading too slowly. */
   cutOff = 0;
   /** Memory taken by all pushes that {@link ofUnit} has made, in bytes; it never decreases. */
   madeBytes = 0;
   readonly #host: PushHost;
-  /** Their queues are not empty, or overflowed. */
+  /** Connections whose queue is not empty or has overflowed. */
   #waiting: PushTarget[] = [];
-  /** Those above their soft limit. */
+  /** Connections above the soft limit. */
   readonly #above = new Set<PushTarget>();
   #undecided: Push[] = [];
   /** Something was added since the last release. */
@@ -66,8 +65,8 @@ export class Pushes {
   }
 
   /**
-   * A push made by the command that runs: it waits for all that the unit reads and changes, to its end, and for the
-   * earlier writes of its connection.
+   * Creates a push for the running command. It waits for everything that the unit reads and changes until its end, and
+   * for the earlier writes of its connection.
    */
   ofUnit(bytes: Uint8Array): Push {
     const push = new Push(bytes, UNDECIDED);
@@ -86,7 +85,7 @@ export class Pushes {
     return this.#undecided.length > 0;
   }
 
-  /** The unit is over; its pushes wait for `index`. */
+  /** Called at the end of a unit: makes its pushes wait for batch `index`. */
   decide(index: number): void {
     for (const push of this.#undecided) push.awaited = index;
     this.#undecided.length = 0;
@@ -104,7 +103,10 @@ export class Pushes {
     }
   }
 
-  /** The unit that runs is paused: other commands decide about their own pushes. Give these back before it goes on. */
+  /**
+   * Detaches the pushes of a paused unit, so that other commands decide only their own. Pass them to {@link takeBack}
+   * before the unit resumes.
+   */
   setAside(): readonly Push[] {
     const pushes = this.#undecided;
     this.#undecided = [];
@@ -116,8 +118,8 @@ export class Pushes {
   }
 
   /**
-   * Can the connection get another push? Ask before encoding one. If client memory is full, the connection would miss
-   * the push, so it is cut off.
+   * Whether the connection can accept another push. Call it before encoding one. If client memory is full, the
+   * connection would miss the push, so it is closed.
    */
   accepts(session: PushTarget): boolean {
     const queue = (session.pushes ??= new PushQueue());
@@ -127,7 +129,7 @@ export class Pushes {
     return false;
   }
 
-  /** Gives a connection a push; {@link release} sends it. */
+  /** Queues a push for a connection; {@link release} sends it. */
   add(session: PushTarget, push: Push): void {
     if (!this.accepts(session) || session.pushes === null) return;
     const queue = session.pushes;
@@ -141,12 +143,12 @@ export class Pushes {
     this.#judge(session, queue);
   }
 
-  /** Some push has not left. */
+  /** Some push has not been sent. */
   get waiting(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** Sends what waits for at most `index`: to be called after the replies of that have left. */
+  /** Sends the pushes that wait for at most batch `index`. Call it after the replies for that batch have been sent. */
   release(index: number): void {
     if (!this.#news && index === this.#releasedUpTo) return;
     this.#news = false;
@@ -163,7 +165,7 @@ export class Pushes {
     waiting.length = kept;
   }
 
-  /** Cuts off who has been above his soft limit for too long. */
+  /** Closes connections that have been above the soft limit for too long. */
   tick(nowMs: number): void {
     if (this.#above.size === 0) return;
     const { softBytes, softMs } = this.#host.limits.pushes;
@@ -178,7 +180,7 @@ export class Pushes {
     }
   }
 
-  /** Throws away all that waits (rule W6). */
+  /** Discards all unsent pushes (W6). */
   discard(): void {
     this.#undecided.length = 0;
     for (const { pushes } of this.#waiting) {
@@ -194,9 +196,9 @@ export class Pushes {
       this.#cut(session);
       return;
     }
-    // a push must not overtake a reply that it may be about
+    // A push must not overtake a reply that it may refer to.
     const mustWait = session.output.holdsBack(index);
-    // each socket takes a copy of a push that the queues share
+    // Sending uses more memory, because each socket copies a push that the queues share.
     if (mustWait || (this.#host.clientMemory.isOver && queue.bytes > UNCOUNTED_BYTES)) {
       this.#news = true;
       return;
@@ -242,7 +244,7 @@ export class Pushes {
     }
   }
 
-  /** The connection is cut off at the next release, because the caller may be iterating over connections. */
+  /** The connection is closed at the next release, because the caller may be iterating over connections. */
   #overflow(session: PushTarget, queue: PushQueue): void {
     queue.overflow();
     this.#news = true;
@@ -258,7 +260,7 @@ export class Pushes {
   }
 }
 
-/** What has not been taken of a connection's pushes, and of its replies by the kernel. */
+/** The bytes of queued pushes plus the output that the kernel has not accepted yet. */
 function backlog({ connection }: PushTarget, { bytes }: PushQueue): number {
   return bytes + connection.bufferedBytes;
 }

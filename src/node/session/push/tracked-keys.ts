@@ -1,9 +1,9 @@
 /**
- * Which connections have read which keys since they last heard of a change of them: a table of bounded size. A key that
- * changes is taken out, since whoever is told reads it anew.
+ * Implements the bounded table of CLIENT TRACKING, which maps each key to the connections that have read it since its
+ * last invalidation. A key is removed when it changes, because a client must read it again to cache it.
  */
 
-/** Connections, by their ids: one alone, which is the most frequent case, takes no set. */
+/** Connection IDs. A single reader, the most common case, needs no set. */
 type Readers = number | Set<number>;
 
 /** Heap memory of a key's entry besides its name, of a set of readers, and of one reader in a set. */
@@ -17,20 +17,20 @@ function bytesOf(key: string, readers: Readers): number {
 }
 
 export class TrackedKeys {
-  /** Keys in here, at most. */
+  /** The maximum number of keys. */
   limit = 1_000_000;
   /** The table's approximate memory, and its limit. */
   bytes = 0;
   limitBytes = Number.POSITIVE_INFINITY;
   readonly #readers = new Map<string, Readers>();
-  /** Goes round over all keys, the longest in here first. */
+  /** Cycles through the keys, oldest first, to pick the keys to evict. */
   #round = this.#readers.keys();
 
   get size(): number {
     return this.#readers.size;
   }
 
-  /** Pairs of a key and a connection. */
+  /** The number of (key, connection) pairs. */
   get items(): number {
     let items = 0;
     for (const readers of this.#readers.values()) {
@@ -52,7 +52,7 @@ export class TrackedKeys {
     this.bytes += bytesOf(key, next);
   }
 
-  /** Takes the key out; who had read it, null for nobody. */
+  /** Removes a key and returns its readers, or null if it is not tracked. */
   take(key: string): Iterable<number> | null {
     const readers = this.#readers.get(key);
     if (readers === undefined) return null;
@@ -61,7 +61,7 @@ export class TrackedKeys {
     return typeof readers === 'number' ? [readers] : readers;
   }
 
-  /** Some key, when there are more than may be; null when there are not. */
+  /** A key to evict if the table exceeds a limit; otherwise null. */
   get surplus(): string | null {
     if (this.#readers.size <= this.limit && this.bytes <= this.limitBytes) return null;
     let next = this.#round.next();

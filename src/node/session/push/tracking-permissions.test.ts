@@ -21,7 +21,7 @@ test('BCAST shows only the keys that the user may read', () => {
   expect(app.connection.take().match(/\w+:\d/g)).toEqual(['app:1', 'shared:1']);
 });
 
-test('a redirect to a user with more permissions shows no more', () => {
+test('a redirect to a user with more permissions reveals no additional keys', () => {
   const { host, app, admin } = start('~app:* +@all');
   const target = host.connect();
   target.send('HELLO', 3);

@@ -1,4 +1,4 @@
-/** Functions as clients call them: compiled again whenever the libraries in the keyspace are others. */
+/** Tests FUNCTION and FCALL, including recompilation when the libraries in the keyspace change. */
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { TestHost } from '#node/session/testing/host.ts';
@@ -12,7 +12,7 @@ function library(body: string, flags = ''): string {
   return `#!lua name=lib\nredis.register_function{function_name='f', flags={${flags}}, callback=function(keys, args) ${body} end}`;
 }
 
-test('FCALL gives keys and arguments, finds names in any case, and checks what it is given', () => {
+test('FCALL passes keys and arguments, matches names case-insensitively and validates its input', () => {
   const client = new TestHost().connect();
   const set = "redis.call('SET', keys[1], args[1]) return {keys, args}";
   expect(client.send('FUNCTION', 'LOAD', library(set))).toBe('$3\r\nlib\r\n');
@@ -35,7 +35,7 @@ test('FCALL gives keys and arguments, finds names in any case, and checks what i
   expect(client.send('FCALL', 'f', 0)).toMatch(/^-ERR .*'no-cluster' flag is set/);
 });
 
-test('functions keep what they remember when other libraries change, also at a replica', () => {
+test('functions keep their state when other libraries change, also on a replica', () => {
   const host = new TestHost();
   const client = host.connect();
   const replica = new TestHost();
@@ -64,7 +64,7 @@ test('functions keep what they remember when other libraries change, also at a r
   expect(calls('h')).toEqual([':1']);
 });
 
-test('W6: when the keyspace goes back, so do libraries and what functions remember', () => {
+test('W6: undoing the keyspace restores the libraries and resets function state', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('FUNCTION', 'LOAD', counter('a', 'f'));
@@ -80,7 +80,7 @@ test('W6: when the keyspace goes back, so do libraries and what functions rememb
   expect(calls).toEqual([':1', ':2', '-ERR Function not found', '-ERR Function not found']);
 });
 
-test('W2: a reply waits for all that the functions of its library may remember', () => {
+test('W2: a reply waits for every write that the state of its library may depend on', () => {
   const host = new TestHost();
   const client = host.connect();
   const remember = `#!lua name=lib
@@ -102,7 +102,7 @@ test('W2: a reply waits for all that the functions of its library may remember',
   expect(asking.connection.take()).toBe('$1\r\nv\r\n');
 });
 
-test('libraries that are refused leave nothing behind, and many replacements no memory', () => {
+test('a rejected library changes nothing, and repeated replacement leaks no memory', () => {
   const host = new TestHost();
   const client = host.connect();
   const load = (...words: string[]): string => client.send('FUNCTION', 'LOAD', ...words);
@@ -117,12 +117,12 @@ test('libraries that are refused leave nothing behind, and many replacements no 
   expect(host.functions.bytes).toBeLessThan(bytes + 2 * 1024 * 1024);
 });
 
-test('a library that loads for ever is ended, a function that runs for ever is killed as one', () => {
+test('an endless library load times out, and only FUNCTION KILL ends an endless function', () => {
   const host = new TestHost();
   const client = host.connect();
   const other = host.connect();
   let nowMs = host.nowMs;
-  // each look at the clock is 10 ms later
+  // Each clock reading advances by 10 ms.
   host.clock.monotonicMs = () => (nowMs += 10);
   expect(client.send('FUNCTION', 'LOAD', '#!lua name=a\nwhile true do end')).toBe(
     '-ERR Error registering functions: ERR FUNCTION LOAD timeout\r\n',
@@ -145,7 +145,7 @@ test('a library that loads for ever is ended, a function that runs for ever is k
   host.runner.abandonScript();
 });
 
-test('a function that is killed after a write remembers nothing of it', () => {
+test('a function that is killed after a write keeps no state from that write', () => {
   const host = new TestHost();
   const [client, other] = [host.connect(), host.connect()];
   let { nowMs } = host;
@@ -165,7 +165,7 @@ test('a function that is killed after a write remembers nothing of it', () => {
   expect([other.send('FCALL', 'tell', 0), other.send('GET', 'k')]).toEqual([':0\r\n', '$-1\r\n']);
 });
 
-test('without an interpreter libraries are kept, and calls say what is missing', () => {
+test('without an interpreter, libraries are kept and calls report the missing interpreter', () => {
   const host = new TestHost();
   host.keyspace.libraries.put({ name: 'lib', source: utf8('#!lua name=lib\n') });
   Object.assign(host, { lua: { ...host.lua, program: null } });

@@ -1,11 +1,10 @@
 /**
- * The functions of this member: what an interpreter of their own, apart from that of scripts, has compiled from the
- * libraries in the keyspace; again when these have changed by whatever way: a load, the effects of a primary, a
- * snapshot, an undo.
+ * Compiles the function libraries stored in the keyspace, in an interpreter separate from that of EVAL scripts. It
+ * recompiles them when they change through FUNCTION LOAD, replicated effects, a snapshot or an undo.
  *
  * Invariants:
- * - a function that is found is one of a library that the keyspace holds;
- * - what functions remember between calls was never taken back: when the keyspace goes back they begin anew.
+ * - Every function that can be called belongs to a library in the keyspace.
+ * - The state that functions keep between calls never reflects undone changes, because an undo resets that state.
  */
 import { latin1 } from '#base/bytes.ts';
 import type {
@@ -31,12 +30,12 @@ import type { ScriptCall, ScriptMemory } from './script-runner.ts';
 
 type FunctionsHost = Pick<ShardState, 'clock' | 'keyspace' | 'lua'>;
 
-/** A library that is new may run for so long while it is loaded, as in Redis. */
+/** The time limit for loading a new library, as in Redis. */
 const LOADING_MS = 500;
 /** A member loads all libraries in one step, for example after a failover, so their total time is limited too. */
 const ALL_LOADING_MS = 1500;
 
-/** A library as the interpreter has it, and what its functions remember. */
+/** A compiled library, with the newest batch that its state may depend on. */
 interface Loaded extends LoadedLibrary, ScriptMemory {
   readonly loadingMs: number;
 }
@@ -45,11 +44,11 @@ export class FunctionTable implements FunctionsPort {
   readonly #host: FunctionsHost;
   readonly #runner: Runner;
   #engine: LuaEngine | null = null;
-  /** What `#loaded` and `#functions` are of. */
+  /** The libraries from which `#loaded` and `#functions` were built. */
   #libraries: LibraryMap = NO_LIBRARIES;
   #rewinds = 0;
   #loaded = new Map<string, Loaded>();
-  /** By their names in lower case. */
+  /** Keyed by lower-case function name. */
   #functions = new Map<string, ScriptCall>();
 
   constructor(host: FunctionsHost, runner: Runner) {
@@ -135,7 +134,7 @@ export class FunctionTable implements FunctionsPort {
     return [...fresh.values()];
   }
 
-  /** Compiles them into `fresh`; null, or what is wrong. */
+  /** Compiles `sources` into `fresh`. Returns an error, or null on success. */
   #compileNew(
     sources: readonly Uint8Array[],
     policy: LoadPolicy,
@@ -159,7 +158,7 @@ export class FunctionTable implements FunctionsPort {
     return null;
   }
 
-  /** Why compiled libraries cannot stand beside those that stay; null when they can. */
+  /** Returns an error if the new libraries conflict with the remaining ones or exceed a limit; otherwise null. */
   #refusal(fresh: ReadonlyMap<string, Loaded>, policy: LoadPolicy): string | null {
     const names = new Set<string>();
     let bytes = 0;
@@ -181,11 +180,11 @@ export class FunctionTable implements FunctionsPort {
     return bytes > MOST_LIBRARY_BYTES ? ERRORS.librariesTooLarge(MOST_LIBRARY_BYTES) : null;
   }
 
-  /** Makes the interpreter have what the keyspace holds. */
+  /** Brings the interpreter up to date with the libraries in the keyspace. */
   #update(): void {
     const { keyspace, lua } = this.#host;
     const { rewinds } = keyspace;
-    // a function that is paused needs its interpreter as it is
+    // The interpreter must not change while a function is paused.
     if (this.#runner.scripts.paused || lua.program === null) return;
     if (rewinds !== this.#rewinds) {
       this.#drop();
@@ -196,12 +195,12 @@ export class FunctionTable implements FunctionsPort {
     if (all.size === 0) this.#drop();
     try {
       if (!this.#loadMissing(all)) {
-        // memory that others have taken may be what a library lacked
+        // Retry in a new interpreter, because other libraries may have used up the memory.
         this.#drop();
         this.#loadMissing(all);
       }
     } catch {
-      // the interpreter broke: the next call tries again
+      // The interpreter broke. The next call tries again.
       this.#drop();
       return;
     }
@@ -217,7 +216,7 @@ export class FunctionTable implements FunctionsPort {
     }
   }
 
-  /** Lets go of what `all` has no more, and compiles what is new in it; false when something does not compile here. */
+  /** Releases the libraries that are not in `all` and compiles the new ones. Returns false if one fails to compile. */
   #loadMissing(all: LibraryMap): boolean {
     for (const [name, loaded] of this.#loaded) {
       if (all.get(name) === loaded.library) continue;
@@ -227,7 +226,7 @@ export class FunctionTable implements FunctionsPort {
     let isWhole = true;
     for (const library of all.values()) {
       if (this.#loaded.has(library.name)) continue;
-      // it took little time where it was new
+      // The library already passed the time limit when it was first loaded.
       const loaded = this.#compile(library, Number.POSITIVE_INFINITY);
       if (typeof loaded === 'string') isWhole = false;
       const without = { library, functions: [], seenBatch: 0, loadingMs: 0 };
@@ -236,7 +235,7 @@ export class FunctionTable implements FunctionsPort {
     return isWhole;
   }
 
-  /** An error line when it does not compile. */
+  /** Compiles a library. Returns an error line on failure. */
   #compile(library: Library, mostMs: number): Loaded | string {
     const engine = this.#engineOfNow();
     this.#runner.scripts.limitLoading(mostMs);
@@ -246,7 +245,7 @@ export class FunctionTable implements FunctionsPort {
       const loadingMs = clock.monotonicMs() - startMs;
       return { library, functions: engine.registered, seenBatch: 0, loadingMs };
     }
-    // without the `-` and the line end
+    // Strip the leading `-` and the line ending.
     return latin1(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);
   }
 
@@ -258,7 +257,7 @@ export class FunctionTable implements FunctionsPort {
     return (this.#engine ??= this.#runner.scripts.newEngine());
   }
 
-  /** Nothing that functions remember is kept. */
+  /** Discards the interpreter with all function state. */
   readonly #drop = (): void => {
     this.#engine = null;
     this.#libraries = NO_LIBRARIES;
@@ -267,7 +266,7 @@ export class FunctionTable implements FunctionsPort {
   };
 }
 
-/** The name of a function that is among `names`, or has the same name as another of its library, whatever the case. */
+/** Returns a function name that is in `names` or is duplicated within its library, ignoring case. */
 function nameIn({ functions }: Loaded, names: ReadonlySet<string>): string | undefined {
   const own = functions.map(({ name }) => name.toLowerCase());
   return functions.find((_, at) => names.has(own[at]) || own.indexOf(own[at]) < at)?.name;

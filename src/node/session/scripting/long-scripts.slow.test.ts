@@ -1,4 +1,4 @@
-/** Scripts that run for long or hold much memory, and what other clients can do meanwhile. */
+/** Tests scripts that run for a long time or use much memory, and what other clients can do meanwhile. */
 import { expect, test } from 'vitest';
 import { PAUSABLE_SCRIPTS, UNPAUSABLE_SCRIPTS } from '#node/session/testing/endless-scripts.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { RecentScripts } from './recent-scripts.ts';
 
-test('what was remembered is found by the same bytes alone, wherever they stand', () => {
+test('a cached value is found only by identical bytes, at any offset', () => {
   const recent = new RecentScripts<number>();
   const texts = Array.from({ length: 2000 }, (_, i) =>
     `return ${i % 7 === 0 ? '' : i}`.slice(i % 3),

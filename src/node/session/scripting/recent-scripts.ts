@@ -1,10 +1,10 @@
 /**
- * Finds a script by the bytes that a client names it by, its text or its SHA-1, when they were used lately: neither
- * hashes nor makes a string of them. So EVAL costs little more than EVALSHA.
+ * Caches recently used scripts by the raw bytes of their text or SHA-1. A lookup needs no SHA-1 computation and no
+ * string, so EVAL costs little more than EVALSHA.
  */
 import { sameBytes, viewOf } from '#base/copy.ts';
 
-/** A power of two. */
+/** The number of buckets; a power of two. */
 const PLACES = 256;
 const FIRST_SHIFT = 24;
 
@@ -16,7 +16,7 @@ interface Named<T> {
 export class RecentScripts<T> {
   readonly #places: (Named<T> | null)[] = Array.from({ length: PLACES }, () => null);
 
-  /** What was remembered for bytes[start, end); null when nothing was, or something else has its place. */
+  /** Returns the value for bytes[start, end); null if there is none or another entry has replaced it. */
   find(bytes: Uint8Array, start: number, end: number): T | null {
     const view = viewOf(bytes);
     const found = this.#places[placeOf(view, start, end)];
@@ -40,7 +40,7 @@ export class RecentScripts<T> {
   }
 }
 
-/** Texts often begin and end alike: their lengths and what is in the middle tell them apart. */
+/** Hashes the length and the middle and last four bytes, because scripts often begin and end alike. */
 function placeOf(view: DataView, start: number, end: number): number {
   const length = end - start;
   if (length < 4) return length;

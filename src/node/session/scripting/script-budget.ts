@@ -1,12 +1,12 @@
 /**
- * The time and memory that scripts may use before the member ends them.
+ * Limits the time and memory that scripts may use before the member terminates them.
  *
  * Time: the heartbeat thread covers for the command thread for `max-stall-ms` after a tick. Most scripts are paused
- * after a short slice, so ticks continue. A script that cannot be paused is ended after `scriptStallMs`, and once
- * scripts have held the thread for long, no further command starts before the next tick.
+ * after a short slice, so ticks continue. A script that cannot be paused is terminated after `scriptStallMs`. Once
+ * scripts have held the thread for a long time, no further command starts before the next tick.
  *
  * Memory: nothing that a script writes or publishes is released before the script ends, even if it only overwrites or
- * deletes. `writeBytes` and `overshootBytes` bound that, whatever the script's flags are.
+ * deletes. `writeBytes` and `overshootBytes` bound that memory, regardless of the script's flags.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { mostHeldBytes } from '#node/keyspace/memory/memory-use.ts';
@@ -26,7 +26,7 @@ const FLUSH_BYTES = 512 * 1024;
 export class ScriptBudget {
   /** Scripts have held the thread for so long that no other may start before the next tick. */
   awaitsTick = false;
-  /** A script was ended for its time since the last tick. */
+  /** A script has been terminated for exceeding the time limit since the last tick. */
   timeIsUp = false;
   /** Monotonic time of the script's first check; 0 before it. Most scripts end without reading the clock. */
   startedMs = 0;

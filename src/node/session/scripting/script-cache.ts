@@ -1,7 +1,7 @@
 /**
- * The scripts that this member knows, by SHA-1, and the interpreter that has them compiled. That is made when the
- * first script comes, and anew when it broke or holds much memory for nothing; the scripts are compiled again as they
- * are called.
+ * Caches this member's scripts by SHA-1 and owns the interpreter in which they are compiled. The interpreter is created
+ * for the first script and replaced if it breaks or holds much unused memory. Scripts are then recompiled when they are
+ * next called.
  */
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
@@ -16,18 +16,18 @@ import { type Declared, declaredBy } from './shebang.ts';
 
 type CacheHost = Pick<ShardState, 'limits' | 'lua'>;
 
-/** Of the scripts that only EVAL brought so many are kept, as in Redis 7.4, and of all so many. */
+/** The limit on scripts cached only by EVAL (as in Redis 7.4), and the limit on all scripts. */
 const MOST_PASSING = 500;
 const MOST_SCRIPTS = 10_000;
 
 interface Script extends Declared {
   readonly sha1: string;
   readonly source: Uint8Array;
-  /** SCRIPT LOAD asked for it. */
+  /** The script was loaded with SCRIPT LOAD. */
   asked: boolean;
-  /** In the present interpreter; null when it has yet to be compiled there. */
+  /** The script as compiled in the current interpreter; null if it is not compiled yet. */
   call: ScriptCall | null;
-  /** Rises with each use. */
+  /** The value of the use counter at the last use, for LRU eviction. */
   usedAt: number;
 }
 
@@ -37,7 +37,7 @@ export class ScriptCache implements ScriptsPort {
   readonly #host: CacheHost;
   readonly #runner: Runner;
   readonly #scripts = new Map<string, Script>();
-  /** What EVAL and EVALSHA have run lately. */
+  /** The scripts that EVAL and EVALSHA ran recently. */
   readonly #texts = new RecentScripts<Script>();
   readonly #names = new RecentScripts<Script>();
   #engine: LuaEngine | null = null;
@@ -49,7 +49,7 @@ export class ScriptCache implements ScriptsPort {
     this.#runner = runner;
   }
 
-  /** Scripts that are kept. */
+  /** The number of cached scripts. */
   get count(): number {
     return this.#scripts.size;
   }
@@ -88,7 +88,10 @@ export class ScriptCache implements ScriptsPort {
     this.#run(context, script, firstKey, keys, readOnly);
   }
 
-  /** The script with this text, compiled if it is new; null, with the error as the reply, when it is none. */
+  /**
+   * Returns the script with this text, and compiles and caches it if it is new. On failure, writes an error reply and
+   * returns null.
+   */
   #keep(source: Uint8Array, asked: boolean, reply: ReplyWriter): Script | null {
     const { lua } = this.#host;
     if (lua.program === null) {
@@ -135,7 +138,7 @@ export class ScriptCache implements ScriptsPort {
     readOnly: boolean,
   ): void {
     script.usedAt = ++this.#uses;
-    // maxmemory has changed since
+    // `maxmemory` has changed since the interpreter was created.
     if (this.#engine !== null && this.#engine.limitBytes !== this.#runner.scripts.limitBytes) {
       this.#drop();
     }
@@ -157,7 +160,7 @@ export class ScriptCache implements ScriptsPort {
     return this.#runner.scripts.kill('script');
   }
 
-  /** Null, with the error as the reply, when it is no Lua. */
+  /** Compiles a script. On failure, writes an error reply and returns null. */
   #compile(script: Script, reply: ReplyWriter): ScriptCall | null {
     // An interpreter with a paused script cannot compile. That script keeps it, and the cache starts a new one.
     if (this.#engine?.paused === true) this.#drop();
@@ -185,7 +188,11 @@ export class ScriptCache implements ScriptsPort {
     for (const script of this.#scripts.values()) script.call = null;
   };
 
-  /** @param passing only those that EVAL brought are meant */
+  /**
+   * Evicts the least recently used script.
+   *
+   * @param passing consider only scripts that were cached by EVAL.
+   */
   #forgetOldest(passing: boolean): void {
     let oldest: Script | null = null;
     for (const script of this.#scripts.values()) {

@@ -1,14 +1,14 @@
 /**
- * Runs scripts and functions, as a part of the unit of the command that names them, and what they call: each call goes
- * the way of a client's command, through the same checks and the same runner. An error after a write keeps the write,
- * as in Redis.
+ * Runs scripts and functions within the execution unit of the calling command. Each command that a script calls passes
+ * through the same checks and the same runner as a client's command. As in Redis, an error after a write does not undo
+ * the write.
  *
- * A long script is paused repeatedly, so that the member reads, answers heartbeats and accepts SCRIPT KILL. Its unit
- * stays open meanwhile: nothing else may touch the keyspace while `paused`. Other commands first wait, and are refused
- * after `busy-reply-threshold`. A script is not paused within EXEC, or where the interpreter cannot pause it (see
- * `LuaHost.check`).
+ * A long-running script is paused repeatedly, so that the member can read its sockets, answer heartbeats and accept
+ * SCRIPT KILL. Its unit stays open: nothing else may touch the keyspace while `paused`. Other commands wait at first
+ * and get BUSY after `busy-reply-threshold`. A script is not paused inside EXEC, or at a point where the interpreter
+ * cannot pause it (see `LuaHost.check`).
  *
- * A script that is killed, or ended for exceeding its {@link ScriptBudget}, is rolled back completely.
+ * A script that is killed, or terminated for exceeding its {@link ScriptBudget}, is rolled back completely.
  */
 import { compareBytes, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -62,7 +62,7 @@ interface CommandRunner {
   callWithin(entry: CommandEntry, args: Arguments, reply: ReplyWriter): void;
 }
 
-/** An interpreter may hold an eighth of `maxmemory`, which it is not a part of, within these bounds; in bytes. */
+/** An interpreter may use one eighth of `maxmemory`, clamped to these bounds. It does not count toward `maxmemory`. */
 const LEAST_LIMIT_BYTES = 8 * 1024 * 1024;
 const MOST_LIMIT_BYTES = 64 * 1024 * 1024;
 
@@ -92,26 +92,26 @@ const NO_ERROR = new Uint8Array();
 
 const deniedAt: DeniedAt = { argument: 0 };
 
-/** What functions of a library may remember between calls: something of all batches up to this (rule W2). */
+/** The newest batch that the state kept by a library's functions between calls may depend on (W2). */
 export interface ScriptMemory {
   seenBatch: number;
 }
 
-/** What can be run: one for all its runs, so that none makes garbage. */
+/** A compiled script or function. One object serves all its runs, to avoid allocations. */
 export interface ScriptCall {
   readonly engine: LuaEngine;
   readonly handle: number;
-  /** Bits, see {@link SCRIPT_FLAGS}; null for a script that says nothing of itself. */
+  /** Bits of {@link SCRIPT_FLAGS}; null for a script without a shebang line. */
   readonly flags: number | null;
-  /** The interpreter broke or has grown large: it must not be used any more. */
+  /** Discards the interpreter after it has broken or grown large. */
   readonly discardEngine: () => void;
-  /** The function that runs; null for a script, which remembers nothing. */
+  /** The function; null for an EVAL script, which keeps no state. */
   readonly called: { readonly name: string; readonly memory: ScriptMemory } | null;
 }
 
 export class ScriptRunner implements LuaHost {
   readonly reply: ReplyWriter;
-  /** Its unit is open, and the member does something else. */
+  /** A script is paused: its unit is open while the member does other work. */
   paused = false;
   /**
    * The error of a script that was ended and could not be undone. The keyspace still has its changes, so the runner
@@ -123,11 +123,11 @@ export class ScriptRunner implements LuaHost {
   readonly #runner: CommandRunner;
   readonly #args = new Arguments();
   #call: ScriptCall | null = null;
-  /** The command that runs it is one of those that may not write. */
+  /** The script was started by a read-only command such as EVAL_RO. */
   #readOnly = false;
   #session: Session | null = null;
   #slot = NO_SLOT;
-  /** That of the connection, which what the script selects does not change. */
+  /** The connection's database, which is restored after the script in case it called SELECT. */
   #database = 0;
   #outOfMemory = false;
   #mayPause = false;
@@ -136,12 +136,12 @@ export class ScriptRunner implements LuaHost {
   #engineBytesAtStart = 0;
   /** The error that the script is being ended with; null while it may continue. */
   #endedWith: string | null = null;
-  /** Pushes of the commands before it in the same EXEC. */
+  /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
   /** The state of the keyspace when the script was paused. */
   readonly #atPause = { awaitedBatch: 0, nowMs: 0, rewinds: 0 };
   #loadingEndsMs = 0;
-  /** The last error that it was answered by a command, which has been counted; without the line's end. */
+  /** The last error that a command returned to the script, without the line ending. It has already been counted. */
   #lastError = NO_ERROR;
 
   constructor(host: ScriptHost, runner: CommandRunner) {
@@ -151,17 +151,17 @@ export class ScriptRunner implements LuaHost {
     this.#budget = new ScriptBudget(host);
   }
 
-  /** What an interpreter may hold, in bytes; it changes with `maxmemory`. */
+  /** The memory limit of an interpreter, in bytes. It depends on `maxmemory`. */
   get limitBytes(): number {
     const eighth = (this.#host.node.settings.maxmemoryBytes || Infinity) / 8;
     return Math.floor(Math.max(LEAST_LIMIT_BYTES, Math.min(MOST_LIMIT_BYTES, eighth)));
   }
 
-  /** A new interpreter, for a node that has the program. */
+  /** Creates an interpreter. Requires lua.wasm. */
   newEngine(): LuaEngine {
     const { lua, node } = this.#host;
     const { program } = lua;
-    invariant(program !== null, 'nothing is compiled where there is no interpreter');
+    invariant(program !== null, 'creating an interpreter requires lua.wasm');
     this.#collectGarbage();
     const { redisVersion: version } = node.engine;
     return new LuaEngine(program, this, { limitBytes: this.limitBytes, version });
@@ -183,7 +183,7 @@ export class ScriptRunner implements LuaHost {
     return this.#call !== null && !this.paused;
   }
 
-  /** It has run for so long that others are answered BUSY. */
+  /** The paused script has run for so long that other commands get BUSY. */
   get isLong(): boolean {
     const { clock, node } = this.#host;
     const thresholdMs = node.settings.number('busy-reply-threshold');
@@ -196,8 +196,8 @@ export class ScriptRunner implements LuaHost {
   }
 
   /**
-   * Runs it for the command that runs now, and writes its reply, unless it is `paused` then. The command's arguments
-   * from `firstKey` on are keys, so many of them, and then others.
+   * Runs a script for the current command and writes its reply, unless the script is paused. The command has `keys` key
+   * arguments from position `firstKey`, followed by the other arguments.
    */
   run(call: ScriptCall, firstKey: number, keys: number, readOnly: boolean): void {
     const { reply, args, session } = this.#runner;
@@ -229,7 +229,9 @@ export class ScriptRunner implements LuaHost {
     this.#go(call, args, firstKey, keys);
   }
 
-  /** Goes on for a while with what is paused; its reply stands in the runner's when it is `paused` no more. */
+  /**
+   * Runs the next time slice of the paused script. If the script finishes, its reply is written to the runner's buffer.
+   */
   resume(): void {
     const call = this.#call;
     if (call === null) return;
@@ -252,19 +254,19 @@ export class ScriptRunner implements LuaHost {
     this.#endedWith ??= error;
   }
 
-  /** Ends what is paused, without a reply: what it has done is undone by others. */
+  /** Ends the paused script without a reply. The caller undoes its effects. */
   abandon(): void {
     if (this.paused) this.#call?.engine.abandon();
     this.#over();
   }
 
-  /** What others are answered while it {@link isLong}. */
+  /** The error that other commands get while {@link isLong} is true. */
   get busyError(): string {
     const called = this.#call?.called ?? null;
     return called === null ? ERRORS.scriptIsLong : ERRORS.functionIsLong;
   }
 
-  /** What runs and is paused now; null when nothing is. */
+  /** The running or paused script; null if there is none. */
   get current(): RunningScript | null {
     const call = this.#call;
     if (call === null) return null;
@@ -279,7 +281,7 @@ export class ScriptRunner implements LuaHost {
     return 'killed';
   }
 
-  /** Begins, with the client's arguments, or goes on, with null. */
+  /** Starts the script with the client's arguments, or resumes it if `args` is null. */
   #go(call: ScriptCall, args: Arguments | null, firstKey: number, keys: number): void {
     const { reply } = this.#runner;
     const { engine, handle } = call;
@@ -326,7 +328,10 @@ export class ScriptRunner implements LuaHost {
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
   }
 
-  /** An interpreter's memory never shrinks. That of functions holds their state, so only a failure discards it. */
+  /**
+   * An interpreter's memory never shrinks, so a large one is discarded. The interpreter for functions holds their state
+   * and is discarded only after a failure.
+   */
   #releaseMemory({ engine, called, discardEngine }: ScriptCall, outcome: LuaOutcome): void {
     const hasGrown = engine.bytes.length > Math.max(this.#engineBytesAtStart, LARGE_ENGINE_BYTES);
     const discards = hasGrown && (called === null || outcome === 'failed');
@@ -334,7 +339,7 @@ export class ScriptRunner implements LuaHost {
     if (discards || this.#endedWith === ERRORS.scriptTooLarge) this.#leftGarbage = true;
   }
 
-  /** It answers with the error that a command has answered it, or ended by that. */
+  /** Whether the script's reply is the error that its last failed command returned. */
   #repeatsError({ bytes, replyStart }: LuaEngine): boolean {
     const { length } = this.#lastError;
     if (length === 0) return false;
@@ -407,7 +412,8 @@ export class ScriptRunner implements LuaHost {
     }
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
-      // The command itself refused to exceed the limits. Earlier writes are rolled back as if it had exceeded them.
+      // The command itself refused to exceed the limits. Earlier writes are rolled back as if the script had exceeded
+      // them.
       if (refusal === null && this.#budget.hasWritten && OVER_BUDGET.test(text(this.#lastError))) {
         this.end(ERRORS.scriptTooLarge);
       }
@@ -470,7 +476,7 @@ export class ScriptRunner implements LuaHost {
     return args;
   }
 
-  /** The command that the arguments name, or an error. */
+  /** Looks up the command that the arguments name. Returns an error line on failure. */
   #find(args: Arguments): CommandEntry | string {
     const command = this.#host.node.commands.find(args);
     if (command === undefined) return ERRORS.unknownToScript;
@@ -480,7 +486,7 @@ export class ScriptRunner implements LuaHost {
     return entry.allowsCount(args.count) && entry.run !== undefined ? entry : ERRORS.scriptArity;
   }
 
-  /** Why the script may not run this command; null when it may. */
+  /** Returns the error if the script may not run this command; otherwise null. */
   #refusalOf(entry: CommandEntry, args: Arguments): string | null {
     const session = this.#session;
     if (session === null || (entry.notInScripts && !this.#isDebug(entry))) {
@@ -501,7 +507,7 @@ export class ScriptRunner implements LuaHost {
     return this.#refusalOfSlot(slotOf(entry, args, this.#host.keyspace));
   }
 
-  /** Test suites for Redis have scripts answer what DEBUG PROTOCOL does. */
+  /** Redis' test suites call DEBUG PROTOCOL from scripts. */
   #isDebug(entry: CommandEntry): boolean {
     return entry.name === 'debug' && this.#host.node.tests?.scriptsMayDebug === true;
   }

@@ -1,4 +1,4 @@
-/** Scripts as clients call them: through the same checks as commands, as one unit. */
+/** Tests that scripts pass the same checks as commands and run as one execution unit. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { parseEventClasses } from '#node/keyspace/key-events.ts';
@@ -6,7 +6,7 @@ import { APP_USER, OPEN_USER, TestHost, slotOfText } from '#node/session/testing
 
 const sha1 = (text: string): string => createHash('sha1').update(text).digest('hex');
 
-test('a script calls commands, and answers what it returns', () => {
+test('a script can call commands, and its return value is the reply', () => {
   const client = new TestHost().connect();
   const text =
     "redis.call('SET', KEYS[1], ARGV[1]) return {redis.call('GET', KEYS[1]), 2, {ok='x'}}";
@@ -17,14 +17,14 @@ test('a script calls commands, and answers what it returns', () => {
   expect(client.send('GET', 'k')).toBe('$1\r\nw\r\n');
 });
 
-test('SCRIPT keeps scripts, and forgets them', () => {
+test('SCRIPT LOAD caches scripts, and SCRIPT FLUSH and eviction remove them', () => {
   const client = new TestHost().connect();
   expect(client.send('SCRIPT', 'LOAD', 'return 7')).toBe(`$40\r\n${sha1('return 7')}\r\n`);
   expect(client.send('SCRIPT', 'EXISTS', sha1('return 7'), 'x')).toBe('*2\r\n:1\r\n:0\r\n');
   expect(client.send('EVALSHA', sha1('return 7'), 0)).toBe(':7\r\n');
   expect(client.send('SCRIPT', 'FLUSH')).toBe('+OK\r\n');
   expect(client.send('EVALSHA', sha1('return 7'), 0)).toMatch(/^-NOSCRIPT/);
-  // of those that EVAL brings the oldest go
+  // The oldest scripts cached by EVAL are evicted.
   for (let i = 0; i < 600; i++) expect(client.send('EVAL', `return ${i}`, 0)).toBe(`:${i}\r\n`);
   expect(client.send('EVALSHA', sha1('return 9'), 0)).toMatch(/^-NOSCRIPT/);
   expect(client.send('EVAL', 'return 9', 0)).toBe(':9\r\n');
@@ -33,7 +33,7 @@ test('SCRIPT keeps scripts, and forgets them', () => {
   expect(client.send('SCRIPT', 'KILL')).toMatch(/^-NOTBUSY/);
 });
 
-test('the caller needs the rights to all that his script does', () => {
+test('the caller needs permission for everything that its script does', () => {
   const host = new TestHost([OPEN_USER, APP_USER]);
   const client = host.connect();
   client.send('AUTH', 'app', 'secret');
@@ -50,7 +50,7 @@ test('the caller needs the rights to all that his script does', () => {
   expect(host.aclLog.newest(1)[0].context).toBe('lua');
 });
 
-test('keys that are not named have to be of the same slot, and of this shard', () => {
+test('undeclared keys must be in the same slot and on this shard', () => {
   const host = new TestHost();
   const client = host.connect();
   const get = "return redis.call('GET', ARGV[1])";
@@ -65,7 +65,7 @@ test('keys that are not named have to be of the same slot, and of this shard', (
   expect(client.send('EVAL', `#!lua flags=allow-cross-slot-keys\n${both}`, 0)).toBe('$1\r\n1\r\n');
 });
 
-test('some commands are not for scripts, and some scripts may not write', () => {
+test('scripts cannot call noscript commands, and read-only scripts cannot write', () => {
   const client = new TestHost().connect();
   expect(client.send('EVAL', "return redis.call('MULTI')", 0)).toMatch(
     /^-ERR .*not allowed from script/,
@@ -82,7 +82,7 @@ test('some commands are not for scripts, and some scripts may not write', () => 
   expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
 });
 
-test('all that a script does is one unit, and an error keeps what came before', () => {
+test('a script is one unit, and an error keeps its earlier writes', () => {
   const host = new TestHost();
   host.durable = true;
   const client = host.connect();
@@ -96,7 +96,7 @@ test('all that a script does is one unit, and an error keeps what came before', 
   expect(client.send('GET', 'k')).toBe('$1\r\n2\r\n');
 });
 
-test('commands that would wait do not in a script, and those that wait for its keys are served after it', () => {
+test('commands do not block in a script, and clients blocked on its keys are served after it', () => {
   const host = new TestHost();
   const client = host.connect();
   const worker = host.connect();
@@ -107,7 +107,7 @@ test('commands that would wait do not in a script, and those that wait for its k
   expect(worker.connection.take()).toBe('*2\r\n$4\r\nlist\r\n$1\r\nb\r\n');
 });
 
-test('what a script may hold changes with maxmemory', () => {
+test('the memory limit of scripts follows maxmemory', () => {
   const host = new TestHost();
   const client = host.connect();
   const large = "return #string.rep('x', 20e6)";
@@ -125,7 +125,7 @@ test('a script that breaks the interpreter gets an error, and the next one runs'
   expect(client.send('EVALSHA', sha1('return 7'), 0)).toBe(':7\r\n');
 });
 
-/** A host on which each look at the clock is 10 ms later, so that scripts are paused. */
+/** Creates a host whose clock advances by 10 ms with each reading, so that scripts are paused. */
 function slowHost(): TestHost {
   const host = new TestHost();
   let { nowMs } = host;
@@ -138,7 +138,7 @@ test('a long script is paused: others wait, then are refused, and it can be kill
   const client = host.connect();
   const other = host.connect();
   let nowMs = host.nowMs;
-  // each look at the clock is 10 ms later
+  // Each clock reading advances by 10 ms.
   host.clock.monotonicMs = () => (nowMs += 10);
   expect(client.send('EVAL', 'while true do end', 0)).toBe('');
   expect(host.runner.scripts.paused).toBe(true);
@@ -166,7 +166,7 @@ test('SCRIPT LOAD compiles a new script while another script is paused', () => {
   expect(other.send('EVALSHA', sha1('return 7'), 0)).toBe(':7\r\n');
 });
 
-test('a script that is killed has never written, and nobody learns of it', () => {
+test('a killed script is rolled back, and no other client observes its effects', () => {
   const host = slowHost();
   host.keyspace.events.flags = parseEventClasses('KEA') ?? 0;
   const [client, other, watcher, worker, subscriber, monitor] = Array.from({ length: 6 }, () =>
@@ -200,7 +200,7 @@ test('a script that is killed has never written, and nobody learns of it', () =>
   expect(worker.connection.take()).toContain('next');
 });
 
-test('what a killed script has written stays a hazard until its batch, which is empty, is committed', () => {
+test('the keys that a killed script wrote remain hazards until its empty batch is committed', () => {
   const host = slowHost();
   host.durable = true;
   const [client, other, reader] = [host.connect(), host.connect(), host.connect()];
@@ -237,7 +237,7 @@ test('a script cannot call a command that is larger than a client may send', () 
   );
 });
 
-test('a test suite may let scripts call DEBUG, and nothing else that they may not', () => {
+test('SET-DISABLE-DENY-SCRIPTS lets scripts call DEBUG but no other noscript command', () => {
   const client = new TestHost().connect();
   const call = "return redis.call('DEBUG', 'PROTOCOL', 'integer')";
   expect(client.send('EVAL', call, 0)).toMatch(

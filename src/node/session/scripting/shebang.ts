@@ -1,21 +1,21 @@
-/** What a script says of itself in its first line: `#!lua flags=no-writes,allow-oom`. */
+/** Parses the optional shebang line of a script, such as `#!lua flags=no-writes,allow-oom`. */
 import { latin1 } from '#base/bytes.ts';
 import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
 import { ERRORS } from '#node/resp/errors.ts';
 
 const LF = 0x0a;
 const FLAGS = 'flags=';
-/** A longer line is none of these. */
+/** The maximum length of a shebang line. */
 const MOST_BYTES = 4096;
 
 export interface Declared {
-  /** Bits, see {@link SCRIPT_FLAGS}; null when there is no such line. */
+  /** Bits of {@link SCRIPT_FLAGS}; null if there is no shebang line. */
   readonly flags: number | null;
-  /** Where the script itself begins: at the end of that line, so that lines keep their numbers. */
+  /** The offset of the script's code: the newline that ends the shebang, so that line numbers are preserved. */
   readonly from: number;
 }
 
-/** An error when the line is there and wrong. */
+/** Returns an error line if the shebang is present but invalid. */
 export function declaredBy(source: Uint8Array): Declared | string {
   if (source[0] !== 0x23 || source[1] !== 0x21) return { flags: null, from: 0 };
   const from = source.indexOf(LF);
