@@ -1,6 +1,6 @@
 /**
- * Hot commands make no garbage: what a session, its command and the keyspace allocate is counted, in bytes, in a
- * process of its own where nothing is collected meanwhile.
+ * Checks that hot commands create no garbage. A separate process, in which no garbage collection runs during a
+ * measurement, counts the bytes that the session, the command and the keyspace allocate.
  */
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ const flags = [
   '--expose-gc',
   '--min-semi-space-size=128',
   '--max-semi-space-size=128',
-  // what is inlined, and so which times become objects, would depend on when the compiler's thread is done
+  // Otherwise inlining, and so which timestamps are boxed, would depend on when the compiler thread finishes.
   '--no-concurrent-recompilation',
 ];
 const bytesEach = JSON.parse(

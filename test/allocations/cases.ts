@@ -1,20 +1,23 @@
 /**
- * Commands whose way through a session must not make garbage. A row: what is run once before, what one of many
- * is, and how many bytes of the heap and of buffers it may cost on average. A new hot command is a new row.
+ * A command that must not create garbage when a session runs it. Each case has setup commands that run once, the
+ * measured command, and a limit on the average heap and buffer bytes per command. Add a case for each new hot command.
  */
 export interface AllocationCase {
   readonly name: string;
-  /** What the user may do; everything when absent. */
+  /** The user's permissions. Defaults to all permissions. */
   readonly accessString?: string;
   readonly before: readonly (readonly string[])[];
-  /** The words of the command with number `i`. */
+  /** Returns the arguments of command number `i`. */
   readonly command: (i: number) => readonly string[];
   readonly mostBytes: number;
 }
 
-/** What a command that allocates nothing may still cost, in bytes: its sixteenth of a turn and its batch. */
+/**
+ * The limit in bytes for a command that allocates nothing itself: its share (1/16) of an event-loop iteration and a
+ * batch.
+ */
 const NOTHING = 24;
-/** A time in milliseconds is no small integer: V8 makes 16 bytes of it in each call that it does not inline. */
+/** A time in milliseconds is not a small integer, so V8 allocates 16 bytes for it in each call that is not inlined. */
 const TIMES = 80;
 
 const KEYS = 64;
@@ -45,7 +48,7 @@ export const CASES: readonly AllocationCase[] = [
     mostBytes: NOTHING,
   },
   {
-    name: 'GET by a user with few rights',
+    name: 'GET by a user with few permissions',
     accessString: '~other:* ~absent:* -@all +get +set',
     before: [],
     command: (i) => ['GET', `absent:${i % KEYS}`],
@@ -82,7 +85,7 @@ export const CASES: readonly AllocationCase[] = [
     name: 'PFADD',
     before: [],
     command: (i) => (i % 3 === 0 ? ['DEL', 'visitors'] : ['PFADD', 'visitors', `visitor:${i}`]),
-    // a third of them makes the key anew
+    // A third of the commands create the key again.
     mostBytes: 2 * NOTHING,
   },
   {

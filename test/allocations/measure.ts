@@ -1,6 +1,7 @@
 /**
- * The process that allocations.test.ts starts: runs each case through a real session, and prints how many bytes
- * one command cost as JSON. It needs --expose-gc and semi-spaces so large that nothing is collected meanwhile.
+ * The child process of allocations.test.ts. It runs each case through a real session and prints the bytes allocated per
+ * command as JSON. It needs --expose-gc, and semi-spaces large enough that no garbage collection runs during a
+ * measurement.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Session } from '#node/session/session.ts';
@@ -10,11 +11,13 @@ import { CASES } from './cases.ts';
 
 const PIPELINE = 16;
 const COMMANDS_EACH = 16_000;
-/** The first rounds are for the compiler; of the others the best counts, as it compiles now and then still. */
+/**
+ * The first rounds warm up the compiler. The best of the other rounds counts, because V8 still compiles occasionally.
+ */
 const WARM_ROUNDS = 16;
 const ROUNDS = 8;
 
-/** Takes replies and forgets them. */
+/** Counts reply bytes and discards them. */
 class Sink extends TestConnection {
   bytes = 0;
 
@@ -23,10 +26,10 @@ class Sink extends TestConnection {
   }
 }
 
-/** Commits what was written when a bout of input is over, as a turn would. */
+/** Commits the writes after each chunk of input, as the end of an event-loop iteration would. */
 class Host extends TestHost {
   override endUnit(): void {
-    // the batch goes on
+    // The batch stays open.
   }
 
   override awaitTurn(session: Session): void {

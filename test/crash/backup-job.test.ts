@@ -1,4 +1,4 @@
-/** A courier that is killed, and a backup that is damaged: in the end there is a good one, or a word about it. */
+/** Tests that a backup completes after its backup job is killed, and that verification detects a damaged backup. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -35,7 +35,7 @@ mkdirSync(place);
 const access: Access = { store: { kind: 'folder', path: place }, encryptionKeyFile: '' };
 afterAll(() => rmSync(folder, { recursive: true }));
 
-// a replica makes a file by itself; log members fetch theirs at leisure, and a courier waits for that
+// A replica writes its own snapshot file. Log members fetch theirs later, and the backup job would wait for that.
 const cluster = clusterForTests(`
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
@@ -55,7 +55,7 @@ async function lastReport(task: Task): Promise<Report> {
   return reports[reports.length - 1];
 }
 
-/** All that lies in the place, with its size, whole or in the making. */
+/** Lists every file in the backup location with its size, including incomplete files. */
 function lying(): string {
   const names = readdirSync(place, { recursive: true }).map(String);
   const sizeOf = (name: string) => statSync(join(place, name), { throwIfNoEntry: false })?.size;
@@ -63,8 +63,8 @@ function lying(): string {
 }
 
 /**
- * Runs a courier as a process of its own, and kills it as soon as `mostSeen` things were seen of it: that something in
- * the place is new or has grown, or that it has said more.
+ * Runs a backup job as a child process and kills it after `mostSeen` observed changes. A change is a new or larger file
+ * in the backup location, or more output from the job.
  */
 async function runCourier(task: Task, mostSeen: number) {
   const file = join(folder, 'task.json');
@@ -88,7 +88,7 @@ async function runCourier(task: Task, mostSeen: number) {
   return { seen, wasKilled: courier.signalCode === 'SIGKILL' };
 }
 
-test(`a backup whose courier is killed is made by the next one (seed ${seed})`, async () => {
+test(`if a backup job is killed, the next job completes the backup (seed ${seed})`, async () => {
   const [{ port }] = cluster.endpoints;
   const client = new Redis({ port });
   for (let i = 0; i < KEYS; i++) await client.set(`key${i}`, 'x'.repeat(random.below(100_000)));
@@ -99,11 +99,11 @@ test(`a backup whose courier is killed is made by the next one (seed ${seed})`, 
   const verdicts: (string | Report)[][] = [];
   for (let round = 0; round < ROUNDS; round++) {
     const task = backupTask(`round-${round}`);
-    // one after another from its start, when nothing is seen of it, to its end
+    // The rounds spread the kill from the job's start, before any change is observed, to its end.
     const moment = ((round + random.below(1000) / 1000) / ROUNDS) * (whole.seen + 1);
     if ((await runCourier(task, Math.floor(moment))).wasKilled) killed++;
     const object = `kept/${task.cluster.clusterId}/${task.backup}.json`;
-    // what has a name is whole, also before anybody has looked after it
+    // A backup whose manifest exists must be intact, even before a later job repairs anything.
     const isThere = existsSync(join(place, object));
     if (isThere || round % 5 === 0) {
       const { type } = await lastReport(task);
@@ -118,7 +118,7 @@ test(`a backup whose courier is killed is made by the next one (seed ${seed})`, 
   expect(killed).toBeGreaterThan(0);
 }, 300_000);
 
-test(`one byte that is turned is found, wherever it is (seed ${seed})`, async () => {
+test(`verification detects a flipped bit at any offset (seed ${seed})`, async () => {
   const found = (await lastReport({ ...access, task: 'list' })) as Extract<
     Report,
     { type: 'list' }

@@ -20,7 +20,7 @@ for (const [clients, plain] of Object.entries(CLIENTS)) {
   });
 }
 
-test('the longest gap counts from the kill to the first write after it, and between later ones', () => {
+test("'the longest gap is measured from the kill to the first write, and between later writes'", () => {
   expect(longestGapMs([10, 20, 30, 90, 95], 25)).toBe(60);
   expect(longestGapMs([10, 100, 105], 25)).toBe(75);
 });

@@ -1,4 +1,4 @@
-/** Real members whose data is damaged, or that are stuck, in local mode. */
+/** Tests how local mode handles real members that have damaged data or are stuck. */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

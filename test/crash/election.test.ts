@@ -1,4 +1,7 @@
-/** What a member tells clients of its shard while that has no primary (src/node/shard/slots/advertised-primary.ts). */
+/**
+ * Tests which primary a member advertises to clients while its shard has none
+ * (src/node/shard/slots/advertised-primary.ts).
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +11,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { LocalCluster } from '#local/cluster.ts';
 import { makeCluster, SHARD } from './trial.ts';
 
-/** The only range of slots of a cluster of one shard. */
+/** The only slot range of a cluster with one shard. */
 const ALL_SLOTS = '0-16383';
 const WITHIN_MS = 30_000;
 const closing: (() => Promise<unknown> | void)[] = [];
@@ -45,13 +48,13 @@ async function startShard(): Promise<Shard> {
   return { cluster, primary, replica, log, portOf, client };
 }
 
-/** Who stands first for each range of slots, as the client's member tells. */
+/** Returns the port that CLUSTER SLOTS lists first, as the primary, for each slot range. */
 async function firstPorts(client: Redis): Promise<Record<string, number>> {
   const ranges = await client.cluster('SLOTS');
   return Object.fromEntries(ranges.map(([from, to, first]) => [`${from}-${to}`, first[1]]));
 }
 
-/** Asks until `port` stands first; every other answer on the way must be one of `before`. */
+/** Polls until `port` is listed first. Until then, the first port must be one of `before`. */
 async function untilFirst(client: Redis, port: number, before: readonly number[]): Promise<void> {
   const deadlineMs = performance.now() + WITHIN_MS;
   for (;;) {
@@ -64,7 +67,10 @@ async function untilFirst(client: Redis, port: number, before: readonly number[]
   }
 }
 
-/** What a write is answered; on a slow machine an election may take longer than a command is held for it. */
+/**
+ * Returns the reply to a write. Retries on CLUSTERDOWN, because on a slow machine an election can take longer than a
+ * command is held.
+ */
 async function write(client: Redis): Promise<string> {
   const deadlineMs = performance.now() + WITHIN_MS;
   for (;;) {
@@ -73,7 +79,7 @@ async function write(client: Redis): Promise<string> {
   }
 }
 
-test('during an election the replica that is asked stands for the primary, and answers in the end', {
+test('during an election a replica advertises itself as the primary, and eventually serves the write', {
   timeout: 120_000,
 }, async () => {
   const { cluster, primary, replica, portOf, client } = await startShard();
@@ -88,7 +94,7 @@ test('during an election the replica that is asked stands for the primary, and a
   }
 });
 
-test('a replica without a majority names the last primary and says that the slots are not served', {
+test('a replica without a majority advertises the last primary and reports the slots as failed', {
   timeout: 120_000,
 }, async () => {
   const { cluster, primary, replica, log, portOf, client } = await startShard();

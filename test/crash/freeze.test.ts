@@ -6,7 +6,7 @@ import { describeVerdict } from './trial.ts';
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 
-test(`members that stood still serve nothing stale and lose nothing when they go on (seed ${SEED})`, {
+test(`frozen members serve no stale reads and lose no writes when they resume (seed ${SEED})`, {
   timeout: 120_000 + ROUNDS * 30_000,
 }, async () => {
   const report = await freeze({ rounds: ROUNDS, seed: SEED, lastsMs: 1500 });

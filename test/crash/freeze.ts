@@ -1,6 +1,6 @@
 /**
- * Members stopped (SIGSTOP) for longer than a lease, under load, and set going again. Whoever wakes up believes that
- * it is still what it was: it must find out by its clocks before anything leaves.
+ * Freezes members (SIGSTOP) under load for longer than a lease, then resumes them. A resumed member still has its old
+ * role, so it must detect the pause from its clocks before it sends any reply.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
@@ -8,7 +8,7 @@ import { longestGapMs } from './rounds.ts';
 import { SHARD, trial, type Trial, type Verdict, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
 
-/** A lease is over so long after its primary stopped. */
+/** A lease has expired this long after its primary was frozen. */
 const LEASE_OVER_MS = 800;
 
 export type Frozen = 'primary' | 'replica' | 'log' | 'majority' | 'all';
@@ -21,7 +21,7 @@ export interface FaultReport extends Verdict {
 export interface FaultOptions {
   readonly rounds: number;
   readonly seed: number;
-  /** How long a fault lasts, in milliseconds: at least this, and up to twice as much. */
+  /** The minimum duration of a fault, in milliseconds. The maximum is twice this value. */
   readonly lastsMs: number;
 }
 
@@ -45,16 +45,21 @@ export async function freeze(options: FaultOptions): Promise<FaultReport> {
   return { lines: result, ...verdict };
 }
 
-/** Since when nobody who asks may be answered by a primary that a fault has taken its majority from, just now. */
+/**
+ * Call right after a fault. Waits until a primary that lost its majority must no longer reply, and returns that time.
+ */
 export async function leaseOver(): Promise<number> {
   await delay(LEASE_OVER_MS);
   return performance.now();
 }
 
-/** While a majority goes on there are writes; how long an election takes is the machine's matter. */
+/**
+ * Expects writes to succeed while a majority is running. The timeout is generous, because election time depends on the
+ * machine.
+ */
 export async function expectWrites({ load, ledger }: Trial, fault: string): Promise<void> {
   await load.nextWrite(WRITTEN_WITHIN_MS).catch((error: Error) => {
-    ledger.violations.push(`${fault}, and a majority goes on, but ${error.message}`);
+    ledger.violations.push(`${fault} and a majority is running, but ${error.message}`);
   });
 }
 
@@ -72,23 +77,23 @@ async function freezeOnce(
   const sinceMs = await leaseOver();
   await delay(Math.max(0, frozenAtMs + lastsMs - sinceMs));
   const hasMajority = kind !== 'majority' && kind !== 'all';
-  if (hasMajority) await expectWrites(trialled, `${kind} stands still`);
+  if (hasMajority) await expectWrites(trialled, `${kind} is frozen`);
   const wokenAtMs = performance.now();
   for (const name of names) cluster.kill(name, 'SIGCONT');
   const meanwhile = load.writesBetween(sinceMs, wokenAtMs);
   const answers = watch.answersBetween(sinceMs, wokenAtMs);
   if (!hasMajority && meanwhile + answers > 0) {
     ledger.violations.push(
-      `${meanwhile} writes acknowledged and ${answers} reads answered while a majority stood still`,
+      `${meanwhile} writes acknowledged and ${answers} reads answered while a majority was frozen`,
     );
   }
   await load.nextWrite(WRITTEN_WITHIN_MS);
   await cluster.ready();
   for (const name of names) {
-    if (cluster.restartsOf(name) > 0) ledger.violations.push(`${name} exited when it went on`);
+    if (cluster.restartsOf(name) > 0) ledger.violations.push(`${name} exited when it resumed`);
   }
   const gapMs = Math.round(longestGapMs(load.acknowledged, frozenAtMs));
-  return `${kind} (${names.join(', ')}) stood still for ${Math.round(wokenAtMs - frozenAtMs)} ms; no write for ${gapMs} ms`;
+  return `${kind} (${names.join(', ')}) was frozen for ${Math.round(wokenAtMs - frozenAtMs)} ms; no write for ${gapMs} ms`;
 }
 
 async function chooseFrozen(

@@ -12,7 +12,7 @@ if (obstacle !== null)
   console.log(`disks are not filled: no file system can be mounted: ${obstacle}`);
 
 test.runIf(obstacle === null)(
-  `full disks refuse writes, answer reads and lose nothing (seed ${SEED})`,
+  `members with full disks refuse writes, serve reads and lose no data (seed ${SEED})`,
   { timeout: 120_000 + ROUNDS * 30_000 },
   async () => {
     const report = await fillDisks({ rounds: ROUNDS, seed: SEED, lastsMs: 1500 });

@@ -1,6 +1,6 @@
 /**
- * Full disks under load (rule W7): at the soft limit writes are refused and reads go on; at the very end of the
- * space a member stops appending but does not exit; when there is space again all goes on. Nothing is lost.
+ * Fills disks under load (rule W7). At the soft limit, members refuse writes and still serve reads. With no free space
+ * at all, a member stops appending but does not exit. Writes resume when space is freed, and no data is lost.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
@@ -10,7 +10,7 @@ import { SmallDisk } from './small-disk.ts';
 import { SHARD, trial, type Trial } from './trial.ts';
 
 const MIB = 1024 * 1024;
-/** A log without truncation has to last for all rounds. */
+/** Large enough to hold the log of all rounds without truncation. */
 const DISK_BYTES = 256 * MIB;
 const SEGMENT_BYTES = MIB;
 const RESERVE_BYTES = 8 * MIB;
@@ -18,13 +18,13 @@ const SEEN_WITHIN_MS = 30_000;
 const MEMBERS = ['crash-0001-001', 'crash-0001-002', 'crash-0001-l01'];
 
 type Full =
-  /** All members, down to their reserve: writes are refused, deletes are not. */
+  /** All disks are filled into their reserve. Writes are refused, but deletes are not. */
   | 'all-soft'
-  /** The primary, to the last byte: it hands over, and a majority goes on. */
+  /** The primary's disk is completely full. A switchover follows, and a majority continues. */
   | 'primary-hard'
-  /** Another member, to the last byte: a majority goes on. */
+  /** The disk of one other member is completely full. A majority continues. */
   | 'other-hard'
-  /** All members, to the last byte. */
+  /** All disks are completely full. */
   | 'all-hard';
 const KINDS: readonly Full[] = ['all-soft', 'other-hard', 'all-hard', 'primary-hard'];
 
@@ -74,20 +74,20 @@ async function fillOnce(
     disks.get(name)?.fill(kind === 'all-soft' ? RESERVE_BYTES / 2 : 0);
   }
   const members = cluster.members().filter(({ name }) => chosen.includes(name));
-  await until(`${kind}: members see that there is no room`, async () =>
+  await until(`${kind}: members report no free space`, async () =>
     (await Promise.all(members.map(roomOf))).every((bytes) => bytes === 0),
   );
   if (!hasMajority) {
     await until(`${kind}: a write is refused`, () => refusals(load) > refusedBefore);
   }
-  // what was under way then may still have been taken
+  // Writes that were already in flight may still be accepted.
   await load.turn();
   const readsBefore = ledger.reads;
   const writesBefore = ledger.acknowledgedWrites;
   await delay(lastsMs);
   await until(`${kind}: a read is answered`, () => ledger.reads > readsBefore);
   if (hasMajority) {
-    await until(`${kind}: a write is taken`, () => ledger.acknowledgedWrites > writesBefore);
+    await until(`${kind}: a write is accepted`, () => ledger.acknowledgedWrites > writesBefore);
   }
   const refused = refusals(load) - refusedBefore;
   const reads = ledger.reads - readsBefore;
@@ -95,28 +95,31 @@ async function fillOnce(
   if (kind === 'all-soft' && writes > 0) ledger.violations.push(`${kind}: ${writes} writes`);
   for (const name of chosen) disks.get(name)?.free();
   const freedAtMs = performance.now();
-  // one that takes space: the load's own word for writes counts deletes
+  // Wait for a write that needs space. `Load.nextWrite` would also count deletes.
   const writesThen = ledger.acknowledgedWrites;
-  await until(`${kind}: a write with space`, () => ledger.acknowledgedWrites > writesThen);
+  await until(
+    `${kind}: a write is accepted after space is freed`,
+    () => ledger.acknowledgedWrites > writesThen,
+  );
   const backMs = Math.round(performance.now() - freedAtMs);
   await cluster.ready();
   for (const name of names) {
     if (cluster.restartsOf(name) > 0) ledger.violations.push(`${kind}: ${name} exited`);
   }
   return (
-    `${kind} (${chosen.join(', ')}) for ${Math.round(lastsMs)} ms: ${writes} writes and ${reads} reads went on, ` +
-    `${refused} writes refused; ${backMs} ms after there was space again one was taken`
+    `${kind} (${chosen.join(', ')}) for ${Math.round(lastsMs)} ms: ${writes} writes and ${reads} reads succeeded, ` +
+    `${refused} writes refused; writes resumed ${backMs} ms after space was freed`
   );
 }
 
-/** Writes that were refused for want of space. */
+/** Counts the writes that were refused for lack of space. */
 function refusals(load: Trial['load']): number {
   return load.errors.reduce((sum, [text, count]) => sum + (text.startsWith('OOM') ? count : 0), 0);
 }
 
-/** What a member last saw that its log may take before writes are refused. */
+/** Returns the member's last measurement of the bytes that its log can grow before writes are refused. */
 async function roomOf({ ports }: LocalMember): Promise<number> {
-  // filling a disk blocks this process, which would not see that a kept connection was closed meanwhile
+  // Filling a disk blocks this process, so it would not notice that a keep-alive connection was closed.
   const headers = { connection: 'close' };
   const answer = await fetch(`http://127.0.0.1:${ports.metrics}/metrics`, { headers });
   return Number(/^holdfast_log_room_bytes\{.*\} (\d+)$/m.exec(await answer.text())?.[1]);
@@ -125,7 +128,8 @@ async function roomOf({ ports }: LocalMember): Promise<number> {
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const deadlineMs = performance.now() + SEEN_WITHIN_MS;
   while (!(await holds())) {
-    if (performance.now() > deadlineMs) throw new Error(`${what}: not in ${SEEN_WITHIN_MS} ms`);
+    if (performance.now() > deadlineMs)
+      throw new Error(`${what}: timed out after ${SEEN_WITHIN_MS} ms`);
     await delay(20);
   }
 }

@@ -11,14 +11,14 @@ const MEMBERS = ['crash-0001-001', 'crash-0001-l01', 'crash-0001-l02'];
 const PATIENCE = { timeout: 60_000, interval: 10 };
 
 test.runIf(whyNoSmallDisks() === null)(
-  'with full disks the primary alone is ready for clients, and nobody for the operator',
+  'with full disks only the primary passes the readiness probe, and no member reports ready to the operator',
   { timeout: 180_000 },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-crash-'));
     const disks = MEMBERS.map(
       (name) => new SmallDisk(join(directory, 'crash', name, 'data'), 32 * MIB),
     );
-    // the reserve is one segment, as by default
+    // The reserve is one segment, as by default.
     const nodeOptions = { segmentBytes: MIB, diskReserveBytes: MIB };
     const cluster = makeCluster(directory, { numReplicasPerShard: 0, nodeOptions });
     onTestFinished(async () => {

@@ -1,6 +1,6 @@
 /**
- * A member that is killed while its shard is formed with the content of a backup: from what each step leaves on the
- * disk the next start goes on, or says what is missing. The disk is encrypted, and so is what waits on it.
+ * Tests a member that is killed while its shard is formed from an initial snapshot. After each step, the next start
+ * must continue from the files on disk or report what is missing. The disk is encrypted, including the staged snapshot.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -97,7 +97,7 @@ function contains(folder: string, text: string): boolean {
     .some((file) => readFileSync(join(file.parentPath, file.name)).includes(text));
 }
 
-test('each step of forming can be the last before a kill', async () => {
+test('a member recovers from a kill after each step of forming a shard', async () => {
   const first = await run('held');
   const { memberId } = await first.status();
   const driver = new Driver('primary');

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { Ledger } from './ledger.ts';
 
-test('a history that could have happened one after another has no violations', () => {
+test('a linearizable history has no violations', () => {
   const ledger = new Ledger();
   ledger.incremented('c', ledger.floor('c'), 1);
   const before = ledger.floor('c');
   ledger.incremented('c', before, 3);
-  // sent before the write above was acknowledged, and served before it
+  // This read was sent before the write above was acknowledged, and was served before it.
   ledger.read('c', before, 1);
   ledger.incremented('c', before, 2);
   ledger.wrote('u', 'x');
@@ -15,7 +15,7 @@ test('a history that could have happened one after another has no violations', (
   expect(ledger.acknowledgedWrites).toBe(4);
 });
 
-test('a lost write, a read that goes backwards, a second primary and half an EXEC are found', () => {
+test('a lost write, a stale read, a second primary and a partial EXEC are detected', () => {
   const ledger = new Ledger();
   ledger.wrote('u', 'x');
   ledger.found('u', null);

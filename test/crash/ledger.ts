@@ -1,31 +1,31 @@
 /**
- * What clients were told, and whether it fits together. One process runs all clients, so the order in
- * which things happen here is the order in real time, which linearizability is about:
+ * Records the replies that clients received and checks that they are consistent. One process runs all clients, so calls
+ * arrive here in real-time order, as linearizability requires. The rules are:
  *
- * - counters: an INCR that was acknowledged returned more than anything acknowledged or read before it
- *   was sent, and no two returned the same (two primaries would);
- * - reads: a read returns no less than what was acknowledged or read before it was sent;
- * - unique keys: each was written once; if that was acknowledged it is there at the end.
+ * - Counters: an acknowledged INCR returns more than any value acknowledged or read before it was sent. No two return
+ *   the same value, as they would with two primaries.
+ * - Reads: a read returns at least the highest value acknowledged or read before it was sent.
+ * - Unique keys: each is written once. If the write was acknowledged, the key exists at the end.
  *
- * A write that failed may have been done, once or (the client library sends again) more often: it raises
- * nothing and proves nothing.
+ * A failed write may have been applied once, or several times if the client library retried it. It raises no lower
+ * bound and proves nothing.
  */
 export class Ledger {
-  /** What went wrong, for people; empty is what we want. */
+  /** Descriptions of the violations. Empty if all rules held. */
   readonly violations: string[] = [];
   acknowledgedWrites = 0;
   reads = 0;
-  /** The highest value of each counter that a finished read or write has shown. */
+  /** The highest value of each counter that a completed read or write returned. */
   readonly #floor = new Map<string, number>();
   readonly #returned = new Map<string, Set<number>>();
   readonly #unique = new Map<string, string>();
 
-  /** To be called before a counter's command is sent: what it must not fall below. */
+  /** Returns the lower bound for a counter. Call it before sending a command for that counter. */
   floor(key: string): number {
     return this.#floor.get(key) ?? 0;
   }
 
-  /** An INCR of `key`, sent when the floor was `floor`, returned `value`. */
+  /** Records that an INCR of `key`, sent when the lower bound was `floor`, returned `value`. */
   incremented(key: string, floor: number, value: number): void {
     this.acknowledgedWrites++;
     if (value <= floor) {
@@ -37,7 +37,10 @@ export class Ledger {
     this.#raise(key, value);
   }
 
-  /** A GET of the counter `key`, sent when the floor was `floor`, returned `value` (0: no such key). */
+  /**
+   * Records that a GET of the counter `key`, sent when the lower bound was `floor`, returned `value` (0 for a missing
+   * key).
+   */
   read(key: string, floor: number, value: number): void {
     this.reads++;
     if (value < floor) {
@@ -46,15 +49,17 @@ export class Ledger {
     this.#raise(key, value);
   }
 
-  /** Two counters that are only raised together were read together. */
+  /** Records an atomic read of two counters that are only incremented together. */
   readPair(keys: string, first: number, second: number): void {
     this.reads++;
     if (first !== second) {
-      this.violations.push(`${keys} were read as ${first} and ${second}: half an EXEC`);
+      this.violations.push(
+        `${keys} were read as ${first} and ${second}: an EXEC was partly applied`,
+      );
     }
   }
 
-  /** The write of a unique key was acknowledged. */
+  /** Records that the write of a unique key was acknowledged. */
   wrote(key: string, value: string): void {
     this.acknowledgedWrites++;
     this.#unique.set(key, value);
@@ -70,7 +75,7 @@ export class Ledger {
     return this.#floor;
   }
 
-  /** A unique key was read when all was over. */
+  /** Records the value that a unique key had at the end of the run. */
   found(key: string, value: string | null): void {
     const expected = this.#unique.get(key);
     if (value !== expected) {

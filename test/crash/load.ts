@@ -1,22 +1,22 @@
 /**
- * The load of the crash tests: several cluster clients, each running several loops of commands, every
- * outcome noted in a {@link Ledger}. A command that fails is counted and the loop goes on.
+ * Generates the load for the crash tests. Several clients each run several command loops and record every outcome in a
+ * {@link Ledger}. A failed command is counted, and its loop continues.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 import { Prng } from '#base/prng.ts';
 import type { Ledger } from './ledger.ts';
 
-/** How many `counter:N` there are. */
+/** The number of `counter:N` keys. */
 export const COUNTERS = 16;
-/** How many `watched:N` there are: counters too, which only these clients raise. */
+/** The number of `watched:N` keys. They are counters that only these clients increment. */
 export const WATCHED = 16;
 const PAIRS = 4;
-/** How long a command may be under way when all members are there. */
+/** The longest time that a command may be in flight while all members are running. */
 const ANSWERED_WITHIN_MS = 30_000;
-/** How often it is looked whether a client has given up. */
+/** The interval for checking whether a client has stopped reconnecting. */
 export const LOOK_MS = 1000;
-/** ioredis' word for a command without a reply in time. */
+/** The ioredis error message for a command that times out. */
 const TIMED_OUT = 'Command timed out';
 
 export interface Endpoint {
@@ -32,9 +32,11 @@ export interface LoadOptions {
   readonly loopsPerClient: number;
   readonly seed: number;
   readonly ledger: Ledger;
-  /** How long a client waits for a reply before it looks elsewhere; null: as long as the connection lasts. */
+  /**
+   * How long a client waits for a reply before it tries another member. If null, it waits until the connection closes.
+   */
   readonly commandTimeoutMs?: number | null;
-  /** The cluster is a plain one: each client knows one member, one after the other, and follows no redirect. */
+  /** True for standalone mode. Each client connects to one member, assigned round-robin, and follows no redirects. */
   readonly plain?: boolean;
 }
 
@@ -43,7 +45,7 @@ type Client = Cluster | Redis;
 
 const LATE = Symbol('late');
 
-/** What one loop waits for. */
+/** The command that one loop has in flight. */
 interface UnderWay {
   readonly client: number;
   command: string;
@@ -59,7 +61,7 @@ export class Load {
   readonly #clients: Client[];
   readonly #options: LoadOptions;
   readonly #acknowledged: number[] = [];
-  /** When those writes began, in the same order. */
+  /** When those writes were sent, in the same order. */
   readonly #begun: number[] = [];
   readonly #errors = new Map<string, number>();
   #running = false;
@@ -88,8 +90,8 @@ export class Load {
   }
 
   /**
-   * Resolves when no command is under way; rejects, and says which are, when one has no answer in time. Call it when
-   * all members are there. The clients stay connected.
+   * Stops the loops and resolves when no command is in flight. If a command gets no reply in time, rejects with the
+   * list of commands in flight. Call it while all members are running. The clients stay connected.
    */
   async stop(): Promise<void> {
     this.#running = false;
@@ -97,14 +99,14 @@ export class Load {
     this.#loops = [];
   }
 
-  /** Ends everything, answered or not. */
+  /** Disconnects all clients without waiting for replies. */
   abandon(): void {
     this.#running = false;
     clearInterval(this.#revivals);
     for (const client of this.#clients) client.disconnect();
   }
 
-  /** Resolves when a write is acknowledged from now on; rejects when none is in time. */
+  /** Resolves when the next write is acknowledged. Rejects after `withinMs`. */
   async nextWrite(withinMs: number): Promise<void> {
     const sinceMs = performance.now();
     while ((this.#acknowledged.at(-1) ?? 0) < sinceMs) {
@@ -115,33 +117,33 @@ export class Load {
     }
   }
 
-  /** Resolves when all commands that are under way now are over. */
+  /** Resolves when all commands that are now in flight have completed. */
   async turn(): Promise<void> {
     const sinceMs = performance.now();
     const isOlder = (command: UnderWay): boolean => command.sinceMs < sinceMs;
     const untilOver = async (): Promise<void> => {
       while (this.#running && [...this.#underWay].some(isOlder)) await delay(5);
     };
-    await this.#inTime('commands that were under way', untilOver());
+    await this.#inTime('commands in flight', untilOver());
   }
 
   get acknowledged(): AcknowledgementTimes {
     return this.#acknowledged;
   }
 
-  /** Writes that were begun and acknowledged between two times of the monotonic clock. */
+  /** Counts the writes that were both sent and acknowledged between two monotonic times. */
   writesBetween(fromMs: number, toMs: number): number {
     const isWithin = (atMs: number, at: number): boolean =>
       atMs < toMs && this.#begun[at] >= fromMs;
     return this.#acknowledged.filter(isWithin).length;
   }
 
-  /** How often clients saw which error, most frequent first. */
+  /** The errors that clients received, with their counts, most frequent first. */
   get errors(): [string, number][] {
     return [...this.#errors].sort((a, b) => b[1] - a[1]);
   }
 
-  /** Reads back everything that was acknowledged, now that all is quiet. */
+  /** Reads back every acknowledged write. Call it after the load has stopped. */
   verify(): Promise<void> {
     return this.#inTime('reading back', this.#readBack());
   }
@@ -196,7 +198,7 @@ export class Load {
       } catch (error) {
         const text = error instanceof Error ? error.message : String(error);
         this.#errors.set(text, (this.#errors.get(text) ?? 0) + 1);
-        // a member that says nothing says nothing of its successor either
+        // An unresponsive member sends no redirect to the new primary.
         if (text === TIMED_OUT && client instanceof Cluster) client.refreshSlotsCache();
         await delay(10);
       }
@@ -204,7 +206,7 @@ export class Load {
     this.#underWay.delete(underWay);
   }
 
-  /** A command, as people read it, and what sends it and notes its outcome. */
+  /** Returns a description of a random command, and a function that sends it and records the outcome. */
   #nextCommand(client: Client, at: number, random: Prng): [string, () => Promise<void>] {
     const dice = random.below(100);
     if (dice < 30) {
@@ -220,7 +222,7 @@ export class Load {
     const pair = random.below(PAIRS);
     if (dice < 85) return [`MULTI of pair ${pair}`, () => this.#incrementPair(client, pair)];
     if (dice < 92) return [`MGET of pair ${pair}`, () => this.#readPair(client, pair)];
-    return ['one on a churn key', () => this.#churn(client, random)];
+    return ['a command on a churn key', () => this.#churn(client, random)];
   }
 
   async #increment(client: Client, key: string): Promise<void> {
@@ -246,7 +248,7 @@ export class Load {
     this.#ledger.wrote(key, value);
   }
 
-  /** Both counters of a pair in one EXEC. */
+  /** Increments both counters of a pair in one EXEC. */
   async #incrementPair(client: Client, pair: number): Promise<void> {
     const keys = [`{pair${pair}}a`, `{pair${pair}}b`];
     const floors = keys.map((key) => this.#ledger.floor(key));
@@ -265,7 +267,7 @@ export class Load {
     this.#ledger.readPair(`pair ${pair}`, Number(first ?? 0), Number(second ?? 0));
   }
 
-  /** Keys that come, change and go, for the digests: expiry, hashes, deletes. Nothing is noted. */
+  /** Creates, changes, expires and deletes keys to exercise the digests. The ledger does not record these commands. */
   async #churn(client: Client, random: Prng): Promise<void> {
     const key = `churn:${random.below(50)}`;
     const dice = random.below(4);
@@ -284,14 +286,14 @@ export class Load {
 }
 
 /**
- * A counter as the primary has it. ioredis makes its connections to replicas READONLY and, for as long as it knows
- * no primary, may send a GET there, which then is a read of a replica and may be behind; GETEX counts as a write.
+ * Reads a counter from the primary. ioredis sets its replica connections to READONLY, and may send a GET to a replica
+ * while it knows no primary. That read could be stale, so this uses GETEX, which is routed as a write.
  */
 async function readPrimary(client: Client, key: string): Promise<number> {
   return Number((await client.getex(key)) ?? 0);
 }
 
-/** A client that looks for the new primary at once and gives every command a few tries. */
+/** Creates a client that searches for a new primary immediately and retries each command a few times. */
 export function clusterClient(
   options: Pick<LoadOptions, 'endpoints' | 'ca' | 'commandTimeoutMs'>,
 ): Cluster {
@@ -308,21 +310,22 @@ export function clusterClient(
     retryDelayOnClusterDown: 20,
     maxRedirections: 5,
   });
-  // a command that fails says so itself
+  // Failed commands report their own errors.
   client.on('error', () => {});
   return client;
 }
 
 /**
- * ioredis 6.0 ends in the status `close` and stays there, its commands without an answer, when the answer to a CLUSTER
- * INFO of an earlier attempt makes it `ready` between two attempts: the next one is refused then, and nobody is left to
- * begin another when the connections go. In health that status lasts for no longer than a tick.
+ * Works around a bug in ioredis 6.0, which can stay in the status `close` and never complete its commands. It happens
+ * when the CLUSTER INFO reply of an earlier connection attempt makes the client `ready` between two attempts. The next
+ * attempt is then refused, and nothing starts another when the connections close. Normally that status lasts one tick
+ * at most.
  */
 export function revive(client: Cluster): void {
   if (client.status === 'close') client.connect().catch(() => {});
 }
 
-/** A client of one of the members, which connects again for as long as it takes. */
+/** Creates a client of one member. It reconnects indefinitely. */
 function plainClient(options: LoadOptions, at: number): Redis {
   const { endpoints, ca, commandTimeoutMs = null } = options;
   const client = new Redis({
@@ -337,14 +340,14 @@ function plainClient(options: LoadOptions, at: number): Redis {
   return client;
 }
 
-/** Where a client stands, for a look at what never ended. */
+/** Describes a client's connection state, to help debug commands that never completed. */
 function describeClient(client: Client): string {
   if (client instanceof Redis) return `${client.status}, ${client.options.port}`;
   const nodes = client.nodes().map(({ options, status }) => `${options.port} ${status}`);
   return `${client.status}, nodes: ${nodes.join(', ') || 'none'}`;
 }
 
-/** The keys in groups that MGET accepts: of one hash tag, at most 500. */
+/** Splits keys into groups that MGET accepts: one hash tag and at most 500 keys each. */
 function inSlots(keys: readonly string[]): string[][] {
   const byTag = new Map<string, string[]>();
   for (const key of keys) {

@@ -1,8 +1,8 @@
 /**
- * The network between the members of a local cluster, where it can be cut. Each member finds each other one at a
- * loopback address of that pair, 127.1.FROM.TO, where a proxy forwards to the real ports. A cut stops what flows in
- * one direction and keeps connections open, as a network does that drops packets; what was held back arrives when
- * it heals. Needs all of 127/8 on the loopback interface (Linux).
+ * A network of TCP proxies that lets tests partition the members of a local cluster. Each member reaches each other
+ * member at a loopback address for that pair, 127.1.FROM.TO, where a proxy forwards to the real ports. A cut stops
+ * traffic in one direction but keeps connections open, like a network that drops packets. The held data arrives when
+ * the cut heals. Needs all of 127/8 on the loopback interface (Linux).
  */
 import { createServer, connect, type Server, type Socket } from 'node:net';
 import type { LocalMember } from '#local/cluster.ts';
@@ -26,12 +26,12 @@ export class Network {
   readonly #flows = new Set<Flow>();
   readonly #cut = new Set<string>();
 
-  /** The address by which `from` finds `to`. */
+  /** Returns the address at which `from` reaches `to`. */
   hostFor(from: string, to: string): string {
     return `127.1.${this.#number(from)}.${this.#number(to)}`;
   }
 
-  /** Begins to forward between all of `members`. */
+  /** Starts the proxies between all `members`. */
   async listen(members: readonly LocalMember[]): Promise<void> {
     for (const from of members) {
       for (const to of members) {
@@ -39,7 +39,7 @@ export class Network {
         const host = this.hostFor(from.name, to.name);
         await this.#forward(host, to.ports.peer, from.name, to.name, 'links');
         await this.#forward(host, to.ports.pulse, from.name, to.name, 'pulses');
-        // clients may be sent here: their way is never cut
+        // Clients may be redirected to this address. Their traffic is never cut.
         if (to.ports.client !== 0) {
           await this.#forward(host, to.ports.client, 'client', to.name, 'clients');
         }
@@ -47,14 +47,14 @@ export class Network {
     }
   }
 
-  /** Is there a connection between two members through here, whoever dialled? */
+  /** Returns true if a connection between the two members passes through a proxy, whichever of them opened it. */
   connects(from: string, to: string, what: Traffic): boolean {
     return [...this.#flows].some(
       (flow) => flow.from === from && flow.to === to && flow.what === what,
     );
   }
 
-  /** Nothing goes from `from` to `to` any more. */
+  /** Blocks traffic from `from` to `to`. */
   cut(from: string, to: string): void {
     this.#cut.add(`${from}>${to}`);
     this.#apply();

@@ -8,7 +8,7 @@ const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 
 test.runIf(isNetworkPossible)(
-  `a primary that is cut off serves nothing stale and acknowledges nothing (seed ${SEED})`,
+  `a partitioned primary serves no stale reads and acknowledges no writes (seed ${SEED})`,
   { timeout: 120_000 + ROUNDS * 30_000 },
   async () => {
     const report = await partition({ rounds: ROUNDS, seed: SEED, lastsMs: 1500 });

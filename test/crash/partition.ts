@@ -1,6 +1,6 @@
 /**
- * Partitions between real members under load: both ways and one way, the primary alone, another alone, one pair.
- * Clients reach everybody all the while, so a primary that is cut off is asked on.
+ * Creates one-way and two-way partitions between real members under load. They isolate the primary, another member or
+ * one pair. Clients can always reach every member, so a partitioned primary keeps receiving commands.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
@@ -12,17 +12,17 @@ import { SHARD, trial, type Trial, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
 
 type Cut =
-  /** The primary, both ways. */
+  /** The primary is isolated in both directions. */
   | 'primary'
-  /** Nothing reaches the primary, but it is heard. */
+  /** The primary can send but not receive. */
   | 'to-primary'
-  /** The primary is not heard, but hears. */
+  /** The primary can receive but not send. */
   | 'from-primary'
-  /** The replica, both ways. */
+  /** The replica is isolated in both directions. */
   | 'replica'
   /** The primary and the replica do not reach each other; both reach the log member. */
   | 'pair'
-  /** Nobody reaches anybody. */
+  /** Every member is isolated. */
   | 'all';
 const CUTS: readonly Cut[] = ['primary', 'to-primary', 'pair', 'from-primary', 'replica', 'all'];
 
@@ -60,8 +60,8 @@ export async function partition(options: FaultOptions): Promise<FaultReport> {
 }
 
 /**
- * Until members know the way through the network they have linked up directly: they are started again, one after
- * another, and from then on find each other by the addresses that they were told.
+ * Routes all links through the proxies. The members first connected directly, so this restarts them one at a time. They
+ * then use the proxy addresses that they were given.
  */
 async function takeToNetwork(cluster: LocalCluster, network: Network): Promise<void> {
   const members = cluster.members();
@@ -115,7 +115,7 @@ async function cutOnce(
   if (kind !== 'all') await expectWrites(trialled, `${kind} is cut`);
   const healedAtMs = performance.now();
   network.heal();
-  // who is cut off from the others has no lease and gets nothing committed
+  // An isolated member has no lease and cannot commit.
   const alone = kind === 'pair' || kind === 'replica' ? [] : kind === 'all' ? data : [primary];
   for (const name of alone) {
     const answers = watch.answersBetween(sinceMs, healedAtMs, data.indexOf(name));

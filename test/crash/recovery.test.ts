@@ -1,6 +1,6 @@
 /**
- * Two of three disks are gone for good: by a person's order the shard goes on with what is left, which has all that was
- * acknowledged and reached it. A disk that comes back after all is refused.
+ * Tests recovery after two of three disks are permanently lost. An administrator forces the shard to continue with the
+ * survivor, which has every acknowledged write that reached it. A lost disk that returns later is refused.
  */
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ async function until<T>(look: () => Promise<T | null> | T | null): Promise<T> {
   }
 }
 
-test('a shard of which one disk is left goes on with it, and refuses one that comes back', async () => {
+test('a shard recovers with its one remaining disk, and refuses a lost disk that returns', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-recovery-'));
   const [definition] = defineClusters(parseManifests('test', SHOP));
   const events: ClusterEvent[] = [];
@@ -46,10 +46,10 @@ test('a shard of which one disk is left goes on with it, and refuses one that co
     const primary = (await shop.primaryOf('0001')) ?? '';
     const survivor = primary === 'shop-0001-001' ? 'shop-0001-002' : 'shop-0001-001';
     const { commitIndex } = await shop.statusOf(primary);
-    // what a majority acknowledged it may still have to get
+    // The survivor may not have received every committed entry yet.
     await until(async () => (await shop.statusOf(survivor)).lastIndex >= commitIndex || null);
     const former = await shop.statusOf(primary);
-    // one disk is lost, the other will turn up again
+    // One disk is lost. The other returns later.
     const kept = join(directory, 'kept');
     renameSync(dataOf(primary), kept);
     rmSync(dataOf('shop-0001-l01'), { recursive: true, force: true });
@@ -68,7 +68,7 @@ test('a shard of which one disk is left goes on with it, and refuses one that co
     await shop.ready();
     for (let i = 0; i < WRITES; i++) expect(await client.get(`key:${i}`)).toBe(String(i));
     expect(await client.set('after', 'all')).toBe('OK');
-    // with two voters the loss of one more disk would be that of the majority again
+    // With only two voters, losing one more disk would lose the majority again.
     const hasAllVoters = async (): Promise<true | null> => {
       const { voters } = await shop.statusOf((await shop.primaryOf('0001')) ?? '');
       return voters.length === 3 || null;

@@ -1,6 +1,6 @@
 /**
- * Rounds of kill -9 under load against a local cluster of real processes, and the verdict: no acknowledged
- * write lost, no read of the primary gone backwards, the same keyspace on every data member.
+ * Runs rounds of kill -9 against a local cluster of real processes under load. It then checks that no acknowledged
+ * write was lost, no read from the primary was stale, and all data members have the same keyspace.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
@@ -10,19 +10,19 @@ import { describeVerdict, SHARD, trial, type Verdict, WRITTEN_WITHIN_MS } from '
 
 export interface CrashOptions {
   readonly rounds: number;
-  /** Decides who is killed when; the same seed does not make the same run, but a similar one. */
+  /** Selects which members are killed and when. The same seed gives a similar run, but not an identical one. */
   readonly seed: number;
   readonly numReplicasPerShard?: number;
   readonly tlsEnabled?: boolean;
-  /** Clients see one plain Redis, and come by any member. */
+  /** True for standalone mode, in which clients connect through any member. */
   readonly plain?: boolean;
-  /** Called after every round, with a line for people. */
+  /** Called after each round with a one-line summary. */
   readonly onRound?: (line: string) => void;
 }
 
 /**
- * What a round killed: the primary and nobody else; others, but no majority; or a majority, so that nothing
- * can be written before members are back.
+ * The members that a round killed: a minority with the primary, a minority without it, or a majority. Without a
+ * majority, no write succeeds until members restart.
  */
 export type Casualty = 'primary' | 'others' | 'majority';
 
@@ -30,7 +30,9 @@ export interface CrashReport extends Verdict {
   readonly seed: number;
   readonly rounds: number;
   readonly kills: number;
-  /** Longest time without an acknowledged write in each round, by what the round killed, ascending. */
+  /**
+   * The longest time without an acknowledged write in each round, grouped by the members killed, in ascending order.
+   */
   readonly refusedWriteMs: Readonly<Record<Casualty, readonly number[]>>;
 }
 
@@ -72,7 +74,7 @@ function casualtyOf(victims: readonly string[], primary: string | null, members:
   return primary !== null && victims.includes(primary) ? 'primary' : 'others';
 }
 
-/** Mostly one member; one time in ten two at once; one time in ten all, as when the power fails. */
+/** Chooses one member in 80% of the rounds, two in 10%, and all in 10%, as in a power failure. */
 function chooseVictims(cluster: LocalCluster, random: Prng): string[] {
   const names = cluster.members().map(({ name }) => name);
   const dice = random.below(10);
@@ -89,7 +91,7 @@ function chooseVictims(cluster: LocalCluster, random: Prng): string[] {
 export function longestGapMs(acknowledged: AcknowledgementTimes, fromMs: number): number {
   let longest = 0;
   let last = fromMs;
-  // from the end: the list holds the whole run
+  // Search from the end, because the list covers the whole run.
   const start = acknowledged.findLastIndex((atMs) => atMs < fromMs) + 1;
   for (let at = start; at < acknowledged.length; at++) {
     longest = Math.max(longest, acknowledged[at] - last);
@@ -98,7 +100,7 @@ export function longestGapMs(acknowledged: AcknowledgementTimes, fromMs: number)
   return longest;
 }
 
-/** The report as people read it. */
+/** Formats the report as text. */
 export function describeReport(report: CrashReport): string {
   const { refusedWriteMs } = report;
   return [

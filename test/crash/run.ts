@@ -1,4 +1,7 @@
-/** `node test/crash/run.ts [--rounds 50] [--seed N] [--replicas 1] [--tls] [--plain]`: the crash test by hand. */
+/**
+ * Runs the crash test from the command line: `node test/crash/run.ts [--rounds 50] [--seed N] [--replicas 1] [--tls]
+ * [--plain]`.
+ */
 import { parseArgs } from 'node:util';
 import { crash, describeReport } from './rounds.ts';
 

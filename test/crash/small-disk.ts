@@ -1,6 +1,6 @@
 /**
- * A small file system of its own for a member's data: an image, mounted over a loop device. Needs root; where that
- * or loop devices are missing, {@link whyNoSmallDisks} says so.
+ * Provides a small file system for a member's data, as an image mounted on a loop device. If root or loop devices are
+ * unavailable, {@link whyNoSmallDisks} returns the reason.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -25,7 +25,7 @@ export class SmallDisk {
   readonly path: string;
   readonly #image: string;
 
-  /** Mounts a new ext4 of about `bytes` at `path`. Throws when that cannot be done. */
+  /** Mounts a new ext4 file system of about `bytes` at `path`. Throws on failure. */
   constructor(path: string, bytes: number) {
     this.path = path;
     this.#image = `${path}.img`;
@@ -42,7 +42,7 @@ export class SmallDisk {
     return bavail * bsize;
   }
 
-  /** Takes space away until so little is left, with a file of its own. */
+  /** Grows a ballast file until only `leaveBytes` are free. */
   fill(leaveBytes: number): void {
     const file = openSync(join(this.path, 'ballast'), 'a');
     try {
@@ -59,7 +59,7 @@ export class SmallDisk {
     }
   }
 
-  /** Gives back what {@link fill} took. */
+  /** Frees the space that {@link fill} used. */
   free(): void {
     rmSync(join(this.path, 'ballast'), { force: true });
   }
@@ -70,7 +70,7 @@ export class SmallDisk {
   }
 }
 
-/** Null when small disks can be made here, else why not. */
+/** Returns the reason why small disks cannot be mounted on this machine, or null if they can. */
 export function whyNoSmallDisks(): string | null {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-mount-'));
   try {

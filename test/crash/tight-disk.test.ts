@@ -1,4 +1,6 @@
-/** A volume that holds two images of a full memory and a little log is enough for ever. */
+/**
+ * Tests that a volume with space for two snapshots of a full keyspace and a short log is enough for sustained writes.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,17 +21,19 @@ const NODE_OPTIONS = {
 };
 const MEMBERS = ['crash-0001-001', 'crash-0001-002', 'crash-0001-l01'];
 const VALUE_BYTES = 4096;
-/** As many as nearly fill the memory. */
+/** Enough keys to nearly fill the memory. */
 const KEYS = 10_500;
 const KEYS_AT_ONCE = 100;
-/** Between so many: a disk of this size is full within seconds, and members look at it once in one. */
+/**
+ * The pause between pipelines. A disk of this size fills within seconds, and members check free space once a second.
+ */
 const PAUSE_MS = 40;
-/** How often each key is written: three memories of log. */
+/** How often each key is written. The log totals three times the memory size. */
 const TIMES = 3;
-/** Members look at their disks once a second, and make a snapshot within some. */
+/** Members check free space once a second, and a snapshot takes a few seconds. */
 const MOST_WAITED_MS = 30_000;
 
-/** False when some of them were refused. */
+/** Returns false if any write was refused. */
 async function writeAll(client: Redis, from: number): Promise<boolean> {
   const batch = client.pipeline();
   for (let i = from; i < from + KEYS_AT_ONCE; i++) {
@@ -40,7 +44,7 @@ async function writeAll(client: Redis, from: number): Promise<boolean> {
 }
 
 test.runIf(whyNoSmallDisks() === null)(
-  'a full memory is written again and again, and no write is refused for long',
+  'a full keyspace is overwritten repeatedly, and no write is refused for long',
   { timeout: 180_000 },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-tight-'));

@@ -1,6 +1,6 @@
 /**
- * A local cluster of real processes under load, whatever is done to it, and the verdict: no acknowledged write lost,
- * no read of a primary gone backwards, the same keyspace on every data member at the end.
+ * Runs a fault scenario against a local cluster of real processes under load. It then checks that no acknowledged write
+ * was lost, no read from a primary was stale, and all data members end with the same keyspace.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,25 +23,27 @@ const QUIET_WITHIN_MS = 30_000;
 export const WRITTEN_WITHIN_MS = 30_000;
 
 export interface ShardOptions {
-  /** 1 when absent. */
+  /** Defaults to 1. */
   readonly numReplicasPerShard?: number;
   readonly tlsEnabled?: boolean;
-  /** Clients see one plain Redis: each knows one member. */
+  /** True for standalone mode, in which each client connects to one member. */
   readonly plain?: boolean;
   readonly nodeOptions?: Partial<Options>;
-  /** Where `from` finds `to`, instead of 127.0.0.1. */
+  /** Returns the address at which `from` reaches `to`, instead of 127.0.0.1. */
   readonly hostFor?: (from: string, to: string) => string;
 }
 
 export interface TrialOptions extends ShardOptions {
   readonly seed: number;
-  /** How long a client waits for a reply before it looks elsewhere; null: as long as the connection lasts. */
+  /**
+   * How long a client waits for a reply before it tries another member. If null, it waits until the connection closes.
+   */
   readonly commandTimeoutMs?: number | null;
-  /** Called before the members start, with the folder of a member's data. */
+  /** Called before the members start. `dataOf` returns a member's data folder. */
   readonly prepare?: (dataOf: (name: string) => string) => void;
-  /** Called when all members have stopped, or never started. */
+  /** Called after all members have stopped, even if they never started. */
   readonly stopped?: () => void;
-  /** Called when the members serve, before there are clients. */
+  /** Called when the members are serving, before clients connect. */
   readonly started?: (cluster: LocalCluster) => Promise<void>;
 }
 
@@ -49,7 +51,7 @@ export interface Trial {
   readonly cluster: LocalCluster;
   readonly load: Load;
   readonly ledger: Ledger;
-  /** The folder of a member's data. */
+  /** Returns a member's data folder. */
   readonly dataOf: (name: string) => string;
 }
 
@@ -58,14 +60,14 @@ export interface Verdict {
   readonly reads: number;
   readonly digestIndex: number;
   readonly digests: Readonly<Record<string, string>>;
-  /** What clients were told instead of an answer, and how often. */
+  /** The errors that clients received, with their counts. */
   readonly clientErrors: readonly (readonly [string, number])[];
-  /** Empty: all is well. Otherwise the directory is kept for a look at it. */
+  /** Empty if all checks passed. Otherwise the directory is kept for debugging. */
   readonly violations: readonly string[];
   readonly directory: string;
 }
 
-/** A cluster of one shard with its files in `directory`, not started. */
+/** Creates a cluster of one shard with its files in `directory`. Does not start it. */
 export function makeCluster(directory: string, options: ShardOptions = {}): LocalCluster {
   const { numReplicasPerShard = 1, tlsEnabled = false, plain = false } = options;
   const { nodeOptions = {}, hostFor } = options;
@@ -85,7 +87,7 @@ export function makeCluster(directory: string, options: ShardOptions = {}): Loca
   });
 }
 
-/** Runs `body` on a serving cluster under load, then stops the load and judges. */
+/** Runs `body` against a serving cluster under load, then stops the load and checks the results. */
 export async function trial<T>(
   options: TrialOptions,
   body: (trial: Trial) => Promise<T>,
@@ -93,7 +95,7 @@ export async function trial<T>(
   const { seed, commandTimeoutMs = null, plain = false } = options;
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-crash-'));
   const dataOf = (name: string): string => join(directory, CLUSTER, name, 'data');
-  // with odd seeds other threads have the sockets of clients
+  // With odd seeds, I/O threads handle the client sockets.
   const nodeOptions = { ioThreads: seed % 2 === 0 ? 1 : 3, ...options.nodeOptions };
   const cluster = makeCluster(directory, { ...options, nodeOptions });
   const ledger = new Ledger();
@@ -129,7 +131,7 @@ export async function trial<T>(
   }
 }
 
-/** Waits until every data member has applied the same index, and compares what they hold. */
+/** Waits until all data members have applied the same index, and compares their digests. */
 async function settle(
   cluster: LocalCluster,
   ledger: Ledger,
@@ -155,7 +157,7 @@ async function settle(
   }
 }
 
-/** What the member holds; at index {@link BUSY} while effects of it are under way. */
+/** Returns the member's digest. The index is {@link BUSY} while the member has uncommitted effects. */
 async function digestOf(
   cluster: LocalCluster,
   name: string,
@@ -168,7 +170,7 @@ async function digestOf(
   }
 }
 
-/** The verdict as people read it. */
+/** Formats the result as lines of text. */
 export function describeVerdict(verdict: Verdict): string[] {
   const { digests, violations } = verdict;
   const lines = [
@@ -176,7 +178,7 @@ export function describeVerdict(verdict: Verdict): string[] {
     `digests at index ${verdict.digestIndex}: ${Object.values(digests).join(' ')}`,
     ...verdict.clientErrors.slice(0, 8).map(([text, count]) => `  ${count} × ${text}`),
   ];
-  if (violations.length === 0) lines.push('nothing lost, nothing backwards, no divergence');
+  if (violations.length === 0) lines.push('no lost writes, no stale reads, no divergence');
   else {
     lines.push(`${violations.length} VIOLATIONS (files kept in ${verdict.directory}):`);
     lines.push(...violations.slice(0, 20).map((text) => `  ${text}`));

@@ -1,10 +1,11 @@
 /**
- * Connections to each data member that stay there whatever happens: every few milliseconds some ask for a counter
- * each, and one raises one. A client library goes where the primary is said to be; these ask also who was frozen or
- * cut off, with requests that wait in its socket until it wakes: whatever it answers must be true by then.
+ * Keeps connections pinned to each data member during faults. Every few milliseconds, several connections each read a
+ * counter and one increments a counter. A client library would follow the advertised primary. These connections also
+ * query a frozen or partitioned member, and their requests wait in its socket until it resumes. Any reply that it then
+ * sends must be correct.
  *
- * Each reader reads one key, which only the cluster clients raise: a read of a key with a write that is not
- * committed waits, and all behind it on its connection.
+ * Each reader reads one key, which only the cluster clients increment. The reason is that a read of a key with an
+ * uncommitted write waits, and delays all later commands on its connection.
  */
 import { connect, type Socket } from 'node:net';
 import { Prng } from '#base/prng.ts';
@@ -15,22 +16,22 @@ import { COUNTERS, type Endpoint, WATCHED } from './load.ts';
 const READ_EVERY_MS = 20;
 const WRITE_EVERY_MS = 4;
 const AGAIN_AFTER_MS = 50;
-/** Requests without a reply, above which no more are sent. */
+/** No more requests are sent while this many are waiting for a reply. */
 const MOST_WAITING = 2000;
 
 interface Request {
   readonly key: string;
   readonly sentMs: number;
-  /** What the counter must not be below. */
+  /** The lower bound for the counter. */
   readonly floor: number;
 }
 
 class Watcher {
-  /** When it asked and got an answer out of the keyspace, in ms of the monotonic clock. */
+  /** The send and reply times of requests that got a non-error reply, in ms of the monotonic clock. */
   readonly answered: { readonly sentMs: number; readonly atMs: number }[] = [];
   readonly #endpoint: Endpoint;
   readonly #ledger: Ledger;
-  /** Null: this one reads `watched:${number}`. */
+  /** Null for a reader, which reads `watched:${number}`. */
   readonly #random: Prng | null;
   readonly #number: number;
   #socket: Socket | null = null;
@@ -98,7 +99,7 @@ class Watcher {
 }
 
 export class Watch {
-  /** Of each data member. */
+  /** The watchers of each data member. */
   readonly #watchers: readonly (readonly Watcher[])[];
 
   constructor(endpoints: readonly Endpoint[], ledger: Ledger, seed: number) {
@@ -116,8 +117,9 @@ export class Watch {
   }
 
   /**
-   * Answers out of a keyspace to what was asked between two times of the monotonic clock, and before the later; of the
-   * data member `at` (as the endpoints were given) or of all. An answer to an older question may come at any time.
+   * Counts the non-error replies to requests that were both sent and answered between two monotonic times. Replies to
+   * older requests may arrive at any time, and are not counted. `at` selects one data member by its endpoint index; the
+   * default is all members.
    */
   answersBetween(fromMs: number, toMs: number, at?: number): number {
     const asked = at === undefined ? this.#watchers : [this.#watchers[at]];

@@ -1,4 +1,4 @@
-/** Random choices from a seed. */
+/** Makes reproducible random choices from a seed. */
 import { Prng } from '#base/prng.ts';
 
 export class Dice extends Prng {

@@ -1,13 +1,14 @@
 /**
- * A sequential model of the commands that the simulator's clients use, over the keys of one hash tag: a transaction
- * is one operation, so the tag is what a history is split by.
+ * A sequential model of the commands that the simulator's clients use, over the keys of one hash tag. A transaction is
+ * one operation, so histories are partitioned by hash tag.
  *
- * Time is known only by when an operation was sent and answered, and shard time is off by a little. So a key with an
- * expiry carries the span of times in which it may go; within that span it is there or gone, and then it stays gone.
+ * The model knows only when an operation was sent and answered, and shard time differs slightly from those times. A key
+ * with a TTL therefore has an interval in which it may expire. Within that interval it may be present or absent, but
+ * once it is absent it stays absent.
  */
 import type { Model, Operation } from './linear.ts';
 
-/** What a command answers, in the terms of this model. Errors are `!` and their first word. */
+/** A command's reply in this model. An error is `!` followed by its error prefix. */
 export type Answer = string | number | null | readonly Answer[];
 
 export interface CommandOperation extends Operation {
@@ -29,11 +30,11 @@ type Content =
 
 interface Value {
   readonly content: Content;
-  /** When it goes: at the earliest, and at the latest; null for never. */
+  /** The earliest and latest expiry time, or null if the key does not expire. */
   readonly expires: readonly [number, number] | null;
 }
 
-/** Keys and their values; `text` is the same for equal ones. */
+/** Keys and their values. Equal states have the same `text`. */
 export class KeysState {
   readonly text: string;
   readonly #keys: ReadonlyMap<string, Value>;
@@ -59,7 +60,7 @@ export class KeysState {
   }
 }
 
-/** A way that a command can go: what it leaves behind and answers. */
+/** One possible outcome of a command: the next state and the reply. */
 interface Outcome {
   readonly state: KeysState;
   readonly answer: Answer;
@@ -173,13 +174,13 @@ export class CommandModel implements Model<KeysState, CommandOperation> {
     return one(put(state, key, text, expires), OK);
   }
 
-  /** When something goes that is given so long by `op`. */
+  /** Returns the expiry interval of a key to which `op` gives this TTL. */
   #at(ttlMs: number, op: CommandOperation): readonly [number, number] {
     return [op.startMs + ttlMs - this.#slackMs, op.endMs + ttlMs + this.#slackMs];
   }
 }
 
-/** True when a command that answered so cannot have changed anything. */
+/** Returns true if a command with this reply cannot have changed anything. */
 function isIdle(name: string, answer: Answer): boolean {
   if (READS.has(name)) return true;
   if (typeof answer === 'string') return answer.startsWith('!');
@@ -193,7 +194,7 @@ function onString(
 ): readonly Outcome[] {
   const [name, key, argument] = words;
   const content = value?.content;
-  // what a transaction with WATCH has read before: it runs only if that still holds
+  // EXPECT represents an earlier read of a watched key. The transaction runs only if the value is unchanged.
   if (name === 'EXPECT') {
     const now = content?.type === 'string' ? content.value : '';
     return now === argument ? one(state, OK) : [];

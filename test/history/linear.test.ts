@@ -3,7 +3,7 @@ import { Prng } from '#base/prng.ts';
 import { type Answer, CommandModel, type CommandOperation, type KeysState } from './commands.ts';
 import { checkLinearizable, type Verdict } from './linear.ts';
 
-/** `sent answered command → answer`; without an answer the outcome is unknown. */
+/** The send time, reply time, command and reply. Without a reply, the outcome is unknown. */
 type Row = readonly [start: number, end: number, command: string, answer?: Answer];
 
 function operation([start, end, command, answer]: Row): CommandOperation {
@@ -156,7 +156,7 @@ test.each<[string, Row[]]>([
   expect(verdict(rows)).toBe('violated');
 });
 
-test('a key goes within the span that the times of its expiry allow, and stays gone', () => {
+test('a key expires within its possible expiry interval, and does not reappear', () => {
   const set: Row = [10, 12, 'SET k a PX 100', 'OK'];
   const gone: Row = [109, 111, 'GET k', null];
   const there: Row = [111, 113, 'GET k', 'a'];
@@ -168,7 +168,7 @@ test('a key goes within the span that the times of its expiry allow, and stays g
   expect(verdict([set, gone, [112, 113, 'GET k', 'a']])).toBe('violated');
 });
 
-test('what a transaction with WATCH has read must still hold when it runs', () => {
+test('a transaction with WATCH runs only if the watched value is unchanged', () => {
   const rows: Row[] = [
     [1, 2, 'SET k a', 'OK'],
     [3, 8, 'SET k b', 'OK'],
@@ -177,13 +177,13 @@ test('what a transaction with WATCH has read must still hold when it runs', () =
   expect(verdict([...rows, [10, 11, 'EXPECT k a; SET k c', ['OK', 'OK']]])).toBe('violated');
 });
 
-test('a history too hard to decide is said to be so', () => {
+test('a history that exceeds the search budget is reported as undecided', () => {
   const rows = Array.from({ length: 30 }, (_, i): Row => [i, 0, `APPEND k ${i}`]);
   const ops = [...rows, [40, 41, 'GET k', 'nothing like it'] as Row].map(operation);
   expect(checkLinearizable(new CommandModel(0), ops, 1000).kind).toBe('undecided');
 });
 
-test('random histories that were made by running commands in some order are accepted', () => {
+test('random histories generated from a sequential execution are accepted', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const found = checkLinearizable(new CommandModel(0), made(seed), 200_000).kind;
     expect({ seed, found }).toEqual({ seed, found: 'linearizable' });
@@ -203,7 +203,7 @@ test('random histories in which one answer was changed are refused', () => {
   expect(refused).toBe(60);
 });
 
-/** Four clients at a time; each operation takes effect somewhere between its start and its end. */
+/** Generates a history of four concurrent clients. Each operation takes effect between its start and its end. */
 function made(seed: number): CommandOperation[] {
   const random = new Prng(seed);
   const model = new CommandModel(0);
@@ -236,7 +236,7 @@ function made(seed: number): CommandOperation[] {
   return ops;
 }
 
-/** What the model answers to a command whose answer is determined. */
+/** Returns the model's reply to a deterministic command. */
 function probe(model: CommandModel, state: KeysState, words: readonly string[]): Answer {
   const candidates: Answer[] = ['OK', null, 0, '!ERR', '!WRONGTYPE'];
   for (let i = 1; i < 200; i++) candidates.push(i);

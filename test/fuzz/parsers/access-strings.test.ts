@@ -1,4 +1,4 @@
-/** The parser of access strings under arbitrary text. */
+/** Fuzzes the parser of ACL access strings with arbitrary text. */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
@@ -12,7 +12,7 @@ const RULES =
 (~b* +get) ( ) () clearselectors >password nopass +constructor +@__proto__ ~é \u00a0 \t`.split(' ');
 const KEYS = ['', 'a', 'app:1', 'b1', '*', 'x'].map((key) => utf8(key));
 
-/** What the selectors allow of some keys and of every command. */
+/** Returns the permissions that each selector grants on sample keys and on every command. */
 function permissionsOf(selectors: readonly Selector[]): string[] {
   return selectors.map((selector) => {
     const keys = KEYS.flatMap((key) =>
@@ -27,7 +27,7 @@ function permissionsOf(selectors: readonly Selector[]): string[] {
 }
 
 test(
-  `an access string is refused, or its normal form allows the same (SEED=${SEED})`,
+  `an access string is refused, or its normal form grants the same permissions (SEED=${SEED})`,
   OPTIONS,
   () => {
     let accepted = 0;

@@ -1,4 +1,7 @@
-/** Opening a log whose files are damaged: by the disk, or behind correct checksums as a bug would. */
+/**
+ * Fuzzes opening a log with damaged files. The damage is either disk corruption, or wrong data with a correct checksum,
+ * as a bug would write.
+ */
 import { expect, test } from 'vitest';
 import { checksum } from '#node/log/checksum.ts';
 import { isDamage, LogVersionError } from '#node/log/errors.ts';
@@ -51,7 +54,7 @@ async function closedLog(): Promise<SimulatedDisk> {
   return disk;
 }
 
-/** All entries, or null if the log is refused as damaged or as of a later version. */
+/** Returns all entries, or null if the log is refused because it is damaged or has a newer version. */
 async function entriesOf(disk: SimulatedDisk): Promise<Entry[] | null> {
   let log: Log | null = null;
   try {
@@ -110,7 +113,7 @@ test(`a damaged log is refused, or has every entry (SEED=${SEED})`, OPTIONS, asy
     const bytes = disk.bytes(file);
     const at = dice.below(bytes.length / BATCH_ALIGNMENT) * BATCH_ALIGNMENT;
     if (dice.chance(0.1)) disk.truncate(file, dice.below(bytes.length));
-    // one sector: if the last batch and the mark after it are both damaged, the batch counts as torn
+    // Damage only one sector. If the last batch and the mark after it are both damaged, the batch counts as torn.
     else overwrite(dice, bytes.subarray(at, at + dice.pick([32, 128, BATCH_ALIGNMENT])));
     const found = summary((await entriesOf(disk)) ?? ENTRIES);
     expect({ number, found }).toEqual({ number, found: summary(ENTRIES) });

@@ -1,4 +1,4 @@
-/** Damages valid input in the ways that reach a parser's rare paths, and says how much the parser fuzzers run. */
+/** Damages valid input to reach a parser's rare paths, and sets the seed and run length of the parser fuzzers. */
 import { Dice } from '../dice.ts';
 
 export const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000_000);

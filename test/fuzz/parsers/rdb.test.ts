@@ -1,4 +1,4 @@
-/** The RDB readers under damaged input with a correct checksum: RESTORE payloads and whole files. */
+/** Fuzzes the RDB readers with damaged RESTORE payloads and RDB files that have a correct checksum. */
 import { expect, test } from 'vitest';
 import { RdbCorruptError } from '#backup/convert/rdb/corrupt-error.ts';
 import { RdbReader } from '#backup/convert/rdb/reader.ts';
@@ -14,7 +14,7 @@ import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
 import { filledEngine } from './samples.ts';
 
 const CHECKSUM_BYTES = 8;
-/** Commands that walk and change a restored value. Those of other types answer WRONGTYPE. */
+/** Commands that read and change a restored value. Commands for other types return WRONGTYPE. */
 const USES =
   `HGETALL k,HSET k f1 v,HDEL k f2,LRANGE k 0 -1,LPOP k,SMEMBERS k,SPOP k,ZRANGE k 0 -1,ZPOPMAX k,\
 XINFO STREAM k FULL,XADD k * f v,XREADGROUP GROUP group other STREAMS k >,XAUTOCLAIM k group third 0 0,\

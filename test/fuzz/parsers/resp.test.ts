@@ -1,4 +1,4 @@
-/** The request decoder under damaged input. */
+/** Fuzzes the RESP request decoder with damaged input. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
@@ -15,7 +15,7 @@ const REQUESTS = [
   'PING\n',
 ];
 
-/** The commands of a stream that arrives in pieces, and its error if it has one. */
+/** Decodes a stream in pieces. Returns its commands, followed by its error if it has one. */
 function decode(
   stream: Uint8Array,
   isAuthenticated: boolean,
@@ -37,14 +37,18 @@ function decode(
   return found;
 }
 
-test(`a damaged stream decodes the same however it is cut (SEED=${SEED})`, OPTIONS, () => {
-  fuzz(5000, (dice) => {
-    const stream = mutated(
-      dice,
-      fromLatin1(dice.several(1, 5, () => dice.pick(REQUESTS)).join('')),
-    );
-    const isAuthenticated = dice.chance(0.7);
-    const inPieces = decode(stream, isAuthenticated, () => dice.between(1, 30));
-    expect(inPieces).toEqual(decode(stream, isAuthenticated, () => stream.length));
-  });
-});
+test(
+  `a damaged stream decodes the same however it is split into reads (SEED=${SEED})`,
+  OPTIONS,
+  () => {
+    fuzz(5000, (dice) => {
+      const stream = mutated(
+        dice,
+        fromLatin1(dice.several(1, 5, () => dice.pick(REQUESTS)).join('')),
+      );
+      const isAuthenticated = dice.chance(0.7);
+      const inPieces = decode(stream, isAuthenticated, () => dice.between(1, 30));
+      expect(inPieces).toEqual(decode(stream, isAuthenticated, () => stream.length));
+    });
+  },
+);

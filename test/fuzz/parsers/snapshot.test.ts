@@ -1,4 +1,4 @@
-/** The snapshot reader under damaged blocks with correct checksums. */
+/** Fuzzes the snapshot reader with damaged blocks that have correct checksums. */
 import { expect, test } from 'vitest';
 import { viewOf } from '#base/copy.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
@@ -14,7 +14,7 @@ import { fileOf } from '#node/snapshot/testing/file.ts';
 import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
 import { filledEngine } from './samples.ts';
 
-/** The magic and version of a file, and likewise the header of a block. */
+/** The size of a file's magic number and version. A block header has the same size. */
 const HEADER_BYTES = 12;
 
 function payloadsOf(file: Uint8Array): Uint8Array[] {

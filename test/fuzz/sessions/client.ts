@@ -54,7 +54,7 @@ export class FuzzClient {
     scene.tag = dice.pick(owned.length > 0 && dice.chance(0.97) ? owned : TAGS);
     scene.owner = session.user.unrestricted && dice.chance(0.4) ? 'secret' : 'app';
     if (member.host.runner.scripts.paused && dice.chance(0.8)) {
-      // other commands would only wait for the script
+      // Other commands would only wait for the script.
       this.#send(dice.several(1, 6, () => this.#tools.generator.withoutKeyspace()));
       return;
     }
@@ -97,7 +97,7 @@ export class FuzzClient {
     if (dice.chance(0.85)) return [this.#command()];
     const watch = dice.chance(0.3) ? [['WATCH', values.key('generic')]] : [];
     const queued = dice.several(0, 4, () => this.#command());
-    // without an end, the next step continues the transaction
+    // Without EXEC or DISCARD, the next step continues the transaction.
     const end = dice.chance(0.95) ? [[dice.chance(0.95) ? 'EXEC' : 'DISCARD']] : [];
     if (watch.length > 0 && dice.chance(0.5)) return watch;
     return [...watch, ['MULTI'], ...queued, ...end];

@@ -1,16 +1,17 @@
 /**
  * Generates commands from the argument documentation in the command table, so every command is covered as soon as it is
- * in the table. Some are then bent: options are repeated, reordered or cut, and values are spelled like keywords.
+ * in the table. Some commands are then mutated: options are repeated, reordered or truncated, and values are replaced
+ * by keywords.
  */
 import type { CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
 import type { Dice } from '../dice.ts';
 import { EXTREMES, type Values } from './values.ts';
 
-/** Stands for the number of values in the next argument. */
+/** Matches the names of arguments that hold the number of values in the next argument. */
 const COUNTS = /^num(keys|fields)$/;
 
-/** How often a command is drawn. Those that undo what others built up, or that are slow, come rarely. */
+/** Returns the relative frequency of a command. Commands that are slow or that destroy accumulated state are rare. */
 function weightOf({ hasKeys, isWrite, isReadOnly, fullName, spec }: CommandEntry): number {
   if (/^(flush|function\|(flush|delete)|script\|flush|client\|(pause|kill)|command)/.test(fullName))
     return 1;
@@ -60,11 +61,11 @@ export class Generator {
     return [...entry.fullName.split('|'), ...parts.flat()];
   }
 
-  /** The words of each documented argument. */
+  /** Returns the generated values for each documented argument. */
   #parts(docs: readonly ArgumentDoc[], group: CommandGroup): string[][] {
     const dice = this.#dice;
     const parts: string[][] = [];
-    // arguments that can be repeated get the same count: keys and weights, streams and ids
+    // Repeatable arguments get the same count, such as keys and weights, or streams and IDs.
     const times = dice.chance(0.01) ? dice.between(20, 200) : dice.pick([1, 1, 2, 3]);
     for (const doc of docs) {
       if (doc.flags?.includes('optional') && dice.chance(0.6)) continue;

@@ -1,6 +1,6 @@
 /**
- * `npm run fuzz -- [--commands N] [--seed FIRST] [--trace] [--keep-going] [--mutant NAME]`: fuzzes sessions with one
- * seed after another until N commands were sent. Ends with status 1 if a seed breaks a rule.
+ * `npm run fuzz -- [--commands N] [--seed FIRST] [--trace] [--keep-going] [--mutant NAME]`: fuzzes sessions with
+ * consecutive seeds until N commands have been sent. Exits with status 1 if a seed breaks a rule.
  */
 import { parseArgs } from 'node:util';
 import { mutantCalled, plantPatches } from '../../sim/plant.ts';
@@ -19,7 +19,7 @@ const { values } = parseArgs({
 });
 
 if (values.mutant !== undefined) plantPatches(mutantCalled(values.mutant, FUZZ_MUTANTS));
-// after the mutant is planted
+// These modules must load after the mutant is planted.
 const { fuzzSessions, STATES } = await import('./run.ts');
 const { WATCHED_COMMANDS } = await import('./oracle.ts');
 

@@ -18,7 +18,7 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
           'const slot = this.admitted.restricted && this.admitted.slot >= 0 ? this.admitted.slot : this.ahead.slotOf(bytes, start, end);',
       },
       {
-        // only EXEC, so that the fuzzer has to find the combination with a script
+        // This affects only EXEC, so that the fuzzer has to find the combination with a script.
         file: 'src/node/session/admission.ts',
         find: '    host.runner.run(session, entry, args);',
         replace:

@@ -27,16 +27,16 @@ import { FATAL_CALL, SLOW_CALL } from './scripts.ts';
 /** Commands whose key can be in another database. */
 const ACROSS_DATABASES = new Set(['copy', 'move']);
 
-/** Commands that write no reply, several, or pending pushes before theirs. */
+/** Commands that write no reply, several replies, or pending pushes before their reply. */
 const OWN_FRAMING = /subscribe$|^(reply|monitor|exec|tracking|reset|hello)$/;
 
 /** The run that is being watched. */
 export interface Watcher {
   memberOf(keyspace: Keyspace): Member;
   violation(rule: string, command: readonly string[]): void;
-  /** A command has run; `reply` is the start of its reply, or all of it if it is a serialized value. */
+  /** Called after a command has run. `reply` is the start of its reply, or the whole reply for a serialized value. */
   ran(fullName: string, reply: string): void;
-  /** A script uses up its time slice. */
+  /** Called to make the running script use up its time slice. */
   scriptTakesLong(): void;
 }
 
@@ -44,7 +44,7 @@ interface Running {
   readonly context: CommandContext;
   readonly spec: CommandSpec;
   readonly place: number;
-  /** The stored name of the key that it looked up last. */
+  /** The stored name of the last key that the command looked up. */
   key: Uint8Array | null;
 }
 
@@ -72,7 +72,7 @@ function watched<T>(context: CommandContext, spec: CommandSpec, run: () => T): T
   try {
     return run();
   } catch (error) {
-    // the runner and scripts turn some exceptions into error replies
+    // The runner and scripts turn some exceptions into error replies.
     violation(`a command does not throw: ${(error as Error).stack}`, context);
     throw error;
   } finally {
@@ -118,7 +118,7 @@ function withChecks(spec: CommandSpec, prefix = ''): CommandSpec {
   return { ...parts, run: checked };
 }
 
-/** Every command of the newest engine version, watched. */
+/** Every command of the newest engine version, wrapped with the checks. */
 export const WATCHED_COMMANDS = new CommandIndex(
   admittedCommands(false, '7.3').map((spec) => withChecks(spec)),
 );
@@ -144,10 +144,10 @@ function checkLookUp(now: Running, key: Uint8Array, usedTable: number): string |
 
 function checkChange(now: Running, key: Uint8Array): string | null {
   const { flags } = now.spec;
-  // PFCOUNT caches its result in the value
+  // PFCOUNT caches its result in the value.
   if (flags.includes('may_replicate')) return null;
   if (!flags.includes('write')) return 'only a writing command changes a key';
-  // as in Redis, read permission is enough to consume a stream as a member of a group
+  // As in Redis, read permission is enough to consume a stream as a member of a group.
   const access = now.spec.name === 'xreadgroup' ? KEY_READ : KEY_WRITE;
   if (!mayAccess(now, key, access)) return 'the user may write the key';
   const { host } = watcher?.memberOf(now.context.keyspace) ?? {};
@@ -167,7 +167,7 @@ const [locate, note, removeFor] = [
 ];
 const ask = original(Runner.prototype, 'ask');
 
-// scripts turn any exception into an error reply, so invariants are seen where they are created
+// Scripts turn any exception into an error reply, so invariant errors are detected when they are constructed.
 Object.setPrototypeOf(
   InvariantError,
   class extends Error {
@@ -180,7 +180,7 @@ Object.setPrototypeOf(
 
 Store.prototype.locate = function (bytes, start, end) {
   const record = locate.call(this, bytes, start, end);
-  // FLUSHALL, SWAPDB and the rollback of a script work on the whole keyspace
+  // FLUSHALL, SWAPDB and the rollback of a script work on the whole keyspace.
   if (running?.spec.keys.length && running.spec.group !== 'scripting') {
     running.key = bytes.slice(start, end);
     report(running, running.key, checkLookUp(running, running.key, this.slot));
@@ -194,7 +194,7 @@ Store.prototype.note = function () {
   return note.call(this);
 };
 
-// expiry and eviction are not the command's own changes
+// Expiry and eviction are not the command's own changes.
 Store.prototype.removeFor = function (effect, event) {
   const outer = running;
   running = null;

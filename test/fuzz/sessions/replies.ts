@@ -4,7 +4,7 @@ import { latin1 } from '#base/bytes.ts';
 const CR = 0x0d;
 const LF = 0x0a;
 
-/** Where the reply that starts at `at` ends; -1 if it is malformed or does not end by `end`. */
+/** Returns the end of the reply that starts at `at`, or -1 if it is malformed or does not end by `end`. */
 export function endOfReply(bytes: Uint8Array, at: number, end: number): number {
   let next = at;
   for (let left = 1; left > 0; left--) {

@@ -1,5 +1,5 @@
 /**
- * One seed of the session fuzzer: simulated shards with real members, several clients and users, and disturbances
+ * Runs one seed of the session fuzzer: simulated shards with real members, several clients and users, and disturbances
  * (failovers, restarts, slot migrations, changes of users and parameters). It ends by comparing the digests of the
  * primary, a replica and a replay from the log.
  */
@@ -23,7 +23,7 @@ const SHOWN_COMMANDS = 12;
 const KEPT_PAYLOADS = 20;
 const POLICIES = ['noeviction', 'allkeys-lru', 'allkeys-lfu', 'allkeys-random', 'volatile-ttl'];
 
-/** States in which commands must run for the fuzzer to be worth running. */
+/** States that the fuzzer must reach to have useful coverage. */
 export const STATES: Readonly<Record<string, (member: Member) => boolean>> = {
   'paused script': ({ host }) => host.runner.scripts.paused,
   'blocked command': ({ host }) => host.blocked.count > 0,
@@ -42,7 +42,7 @@ export interface Outcome {
   readonly sent: number;
   /** Commands that passed admission and ran, those inside transactions and scripts included. */
   readonly ran: number;
-  /** Commands that have answered something else than an error. */
+  /** Commands that returned a non-error reply at least once. */
   readonly succeeded: ReadonlySet<string>;
   /** The names in {@link STATES} that a member was in. */
   readonly reached: ReadonlySet<string>;
@@ -81,7 +81,7 @@ class Run implements Watcher {
       clusterMode,
       commands: WATCHED_COMMANDS,
       durability: dice.chance(0.25) ? 'async' : 'sync',
-      // a long script must not cost the primary its lease
+      // A long script must not cost the primary its lease.
       electionTimeoutMs: 1000,
       limits: {
         maxmemoryBytes: 4 << 20,
@@ -151,7 +151,7 @@ class Run implements Watcher {
     } else if (roll < 85) {
       shard.ask(primary, () => member.checkpoint());
     } else if (roll < 93) {
-      // the primary has to undo what it runs from now on
+      // The primary will have to undo the commands that it runs from now on.
       network.isolate(
         primary.id,
         members.map(({ id }) => id),
@@ -228,7 +228,7 @@ class Run implements Watcher {
   }
 }
 
-/** Sends about `commands` commands. The same seed does the same again, as long as the code is the same. */
+/** Sends about `commands` commands. A seed repeats the same run as long as the code is unchanged. */
 export function fuzzSessions(seed: number, commands: number, trace = false): Outcome {
   const run = new Run(seed, trace);
   watchWith(run);

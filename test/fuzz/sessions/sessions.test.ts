@@ -27,7 +27,7 @@ test('the fuzzer reaches every state, and every command with keys succeeds', TIM
   expect(output).toContain('never reached: none');
   const never = /never succeeded: (.*)/.exec(output)?.[1].split(' ') ?? [];
   const withKeys = never.filter((name) => WATCHED_COMMANDS.byName(name)?.hasKeys);
-  // its subcommand is documented as free text
+  // The PFDEBUG subcommand is documented as free text.
   expect(withKeys.filter((name) => name !== 'pfdebug')).toEqual([]);
 });
 

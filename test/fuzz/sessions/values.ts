@@ -1,6 +1,6 @@
 /**
- * Values for the arguments of a command, chosen by the type and name that its spec documents. A name that is not listed
- * here gets values of its type, so a new command needs no entry. Small pools make commands meet each other's data.
+ * Generates argument values from the type and name in a command's spec. A name that is not listed here gets values of
+ * its type, so a new command needs no entry. The value pools are small, so that commands often use the same data.
  */
 import { latin1 } from '#base/bytes.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
@@ -44,17 +44,17 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^d:(min|max)$/, [...DOUBLES, '-inf', '+inf', '(1']],
 ];
 
-/** What the values of one command depend on. */
+/** The context from which the values of one command are generated. */
 export interface Scene {
   /** Most keys have this hash tag. */
   tag: string;
-  /** Most keys begin with this. */
+  /** Most keys begin with this prefix. */
   owner: string;
   /** Milliseconds since the Unix epoch. */
   nowMs: number;
   /** Recent replies of DUMP and FUNCTION DUMP. */
   readonly payloads: string[];
-  /** Recent connections have lower ids. */
+  /** The ID of the newest connection. */
   lastClientId: number;
 }
 
@@ -68,7 +68,7 @@ export class Values {
     this.#scene = scene;
   }
 
-  /** Mostly a key that holds the type of `group`, in the scene's slot. */
+  /** Returns a key that usually holds the type of `group` and is in the scene's slot. */
   key(group: CommandGroup): string {
     const dice = this.#dice;
     if (dice.chance(0.01)) return dice.pick(ODD_KEYS);
