@@ -5,7 +5,7 @@ import { crash, describeReport, longestGapMs } from './rounds.ts';
 const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 
-const CLIENTS = { 'of the cluster': false, 'that know one member of a plain cluster': true };
+const CLIENTS = { 'in cluster mode': false, 'in standalone mode': true };
 
 for (const [clients, plain] of Object.entries(CLIENTS)) {
   test(`kill -9 of random members loses no acknowledged write of clients ${clients} (seed ${SEED})`, {

@@ -26,7 +26,7 @@ function verdict(rows: readonly Row[], slackMs = 0): Verdict['kind'] {
 
 test.each<[string, Row[]]>([
   [
-    'one after the other',
+    'sequential operations',
     [
       [1, 2, 'SET k a', 'OK'],
       [3, 4, 'GET k', 'a'],
@@ -35,7 +35,7 @@ test.each<[string, Row[]]>([
     ],
   ],
   [
-    'a read beside a write sees it or not',
+    'a read may or may not see a concurrent write',
     [
       [1, 10, 'SET k a', 'OK'],
       [2, 3, 'GET k', null],
@@ -99,7 +99,7 @@ test.each<[string, Row[]]>([
     ],
   ],
   [
-    'reads go back',
+    'a later read returns an older value',
     [
       [1, 10, 'SET k a', 'OK'],
       [2, 3, 'GET k', 'a'],
@@ -130,7 +130,7 @@ test.each<[string, Row[]]>([
     ],
   ],
   [
-    'SETNX fails on a key that nobody made',
+    'SETNX fails on a key that was never created',
     [
       [1, 2, 'SETNX k a', 0],
       [3, 4, 'GET k', null],
