@@ -5,31 +5,39 @@
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { AdmittedKeys } from './admitted-keys.ts';
-import { Aside } from './transfer/staged-keys.ts';
-import { EffectApplier } from './effects/applier.ts';
-import { Compaction } from './memory/compaction.ts';
-import type { Conflicts } from './effects/conflicts.ts';
 import { PLACES_TABLE } from './databases.ts';
 import { DigestPass } from './digest/digest-pass.ts';
-import { countOf, dropGivenAway } from './memory/flush.ts';
+import { EffectApplier } from './effects/applier.ts';
+import type { Conflicts } from './effects/conflicts.ts';
+import { Savepoint } from './effects/savepoint.ts';
 import type { EncodingLimits } from './encodings.ts';
-import { Hashes } from './types/hash/api.ts';
-import { Eviction } from './memory/eviction.ts';
 import type { KeyEvents } from './key-events.ts';
 import type { Libraries } from './libraries.ts';
-import { Lists } from './types/list/api.ts';
-import { Loader } from './transfer/loader.ts';
-import { NewValue } from './new-value.ts';
-import { Savepoint } from './effects/savepoint.ts';
-import { Sets } from './types/set/api.ts';
-import { SlotCopy } from './transfer/slot-copy.ts';
+import { Compaction } from './memory/compaction.ts';
+import { Eviction } from './memory/eviction.ts';
+import { countOf, dropGivenAway } from './memory/flush.ts';
 import { SlotSizes } from './memory/slot-sizes.ts';
-import { SortedSets } from './types/sorted-set/api.ts';
+import { NewValue } from './new-value.ts';
 import { Store } from './store.ts';
-import { StreamGroups } from './types/stream/groups.ts';
-import { Streams } from './types/stream/api.ts';
-import { Strings } from './types/string/api.ts';
+import { Loader } from './transfer/loader.ts';
+import { SlotCopy } from './transfer/slot-copy.ts';
 import type { Walk } from './transfer/snapshot-scan.ts';
+import { Aside } from './transfer/staged-keys.ts';
+import type { ValueDeclaration } from './types/declaration.ts';
+import type { Hashes } from './types/hash/api.ts';
+import { hashType } from './types/hash/declaration.ts';
+import { TypeInstances } from './types/instances.ts';
+import type { Lists } from './types/list/api.ts';
+import { listType } from './types/list/declaration.ts';
+import type { Sets } from './types/set/api.ts';
+import { setType } from './types/set/declaration.ts';
+import type { SortedSets } from './types/sorted-set/api.ts';
+import { sortedSetType } from './types/sorted-set/declaration.ts';
+import type { Streams } from './types/stream/api.ts';
+import { streamType } from './types/stream/declaration.ts';
+import type { StreamGroups } from './types/stream/groups.ts';
+import type { Strings } from './types/string/api.ts';
+import { stringType } from './types/string/declaration.ts';
 import { type ChangeListener, Watches } from './watches.ts';
 
 /** Keys that one command evicts: a fraction of a millisecond. What it leaves, the next commands and slices evict. */
@@ -60,6 +68,7 @@ export class KeyspaceCore {
   protected readonly strings: Strings;
   protected readonly watches = new Watches();
   protected readonly store: Store;
+  readonly #types: TypeInstances;
   readonly #applier: EffectApplier;
   readonly #compaction: Compaction;
 
@@ -67,27 +76,25 @@ export class KeyspaceCore {
   constructor(hashSeed: readonly [number, number]) {
     const store = new Store(hashSeed, this.watches);
     this.store = store;
-    this.strings = new Strings(store);
-    this.hashes = new Hashes(store);
-    this.lists = new Lists(store);
-    this.sets = new Sets(store);
-    this.sortedSets = new SortedSets(store);
-    this.streams = new Streams(store);
-    this.streamGroups = new StreamGroups(store);
+    this.#types = new TypeInstances(store);
+    this.strings = this.apiOf(stringType);
+    this.hashes = this.apiOf(hashType);
+    this.lists = this.apiOf(listType);
+    this.sets = this.apiOf(setType);
+    this.sortedSets = this.apiOf(sortedSetType);
+    this.streams = this.apiOf(streamType).streams;
+    this.streamGroups = this.apiOf(streamType).groups;
     this.eviction = new Eviction(store, this.statistics, hashSeed[1]);
     this.newValue = new NewValue(store, this.strings);
     this.#compaction = new Compaction(store);
-    const { strings, hashes, lists, sets, sortedSets } = this;
-    this.#applier = new EffectApplier(store, {
-      string: strings,
-      hash: hashes,
-      list: lists,
-      set: sets,
-      zset: sortedSets,
-      stream: { streams: this.streams, groups: this.streamGroups },
-    });
+    this.#applier = new EffectApplier(store, this.#types);
     this.aside = new Aside(store, this.#applier);
     this.#savepoint = new Savepoint(store, this.#undoRow);
+  }
+
+  /** The API of a value type. The APIs of the Redis types are also fields, which saves their commands this lookup. */
+  apiOf<Api>(declaration: ValueDeclaration<Api>): Api {
+    return this.#types.apiOf(declaration);
   }
 
   /** Shard time in milliseconds since the epoch, set before each run; never goes back. */

@@ -12,15 +12,15 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1, latin1, passingBytes } from '#base/bytes.ts';
-import { invariant, unreachable } from '#base/invariant.ts';
+import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { Places } from './database-map.ts';
 import { DATABASE_COUNT, ownNameStart } from './databases.ts';
-import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
 import { EFFECT } from './effects/effects.ts';
 import { KeyWalks } from './key-scan.ts';
 import { KeyspaceCore } from './keyspace-core.ts';
-import { Places } from './database-map.ts';
+import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
 import {
   HEADER_BYTES,
   type KeyType,
@@ -34,13 +34,13 @@ import {
   TYPE_NAMES,
   TYPE_SET,
   TYPE_SORTED_SET,
-  TYPE_STREAM,
   TYPE_STRING,
   type ValueType,
 } from './record.ts';
 import { copy, rename } from './renaming.ts';
-import type { ElementTaker } from './types/element-visitor.ts';
+import type { RdbForm } from './types/declaration.ts';
 import { DECLARATIONS } from './types/declarations.ts';
+import type { ElementTaker } from './types/element-visitor.ts';
 import type { WatchToken } from './watches.ts';
 
 export type { EncodingLimits } from './encodings.ts';
@@ -203,6 +203,11 @@ export class Keyspace extends KeyspaceCore {
     const { records } = this.store;
     const encoding = records.encodingOf(this.found);
     return DECLARATIONS[records.typeOf(this.found)].encodingName(encoding, this.value);
+  }
+
+  /** The form in which DUMP writes the value that was found; null if its type has none. */
+  rdbFormOfFound(): RdbForm | null {
+    return DECLARATIONS[this.store.records.typeOf(this.found)].rdbForm;
   }
 
   /** Gives all that is in what was found. */
@@ -563,8 +568,7 @@ export class Keyspace extends KeyspaceCore {
     } else if (type === TYPE_LIST) values.list.open(root);
     else if (type === TYPE_SET) values.set.open(root);
     else if (type === TYPE_SORTED_SET) values.sortedSet.open(root);
-    else if (type === TYPE_STREAM) values.stream.open(root);
-    else unreachable(type);
+    else values.open(type, root);
     return TYPE_NAMES[type];
   }
 }

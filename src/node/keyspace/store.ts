@@ -49,6 +49,7 @@ import { LargeValues } from './transfer/large-values.ts';
 import { RecordReader } from './transfer/record-reader.ts';
 import { Walk } from './transfer/snapshot-scan.ts';
 import { DECLARATIONS } from './types/declarations.ts';
+import type { TypeStore } from './types/type-store.ts';
 import { Values } from './values.ts';
 import type { Watches } from './watches.ts';
 
@@ -56,7 +57,7 @@ import type { Watches } from './watches.ts';
 const MOST_REMEMBERED_BYTES = 64;
 const NONE = new Uint8Array(0);
 
-export class Store {
+export class Store implements TypeStore {
   readonly arena = new Arena();
   readonly records = new Records(this.arena);
   readonly accessTimes = new AccessTimes(this.arena);
@@ -118,8 +119,8 @@ export class Store {
     const { arena } = this;
     this.watches = watches;
     this.table = new Table(arena, PREFIX_BYTES, hashSeed);
-    this.values = new Values(arena, hashSeed);
-    this.reader = new RecordReader(arena, hashSeed);
+    this.values = new Values(arena, hashSeed, DECLARATIONS);
+    this.reader = new RecordReader(arena, new Values(arena, hashSeed, DECLARATIONS));
     this.index = new SlotIndex(arena, this.table);
     this.libraries = new Libraries(this);
     this.memory = new MemoryUse(this);

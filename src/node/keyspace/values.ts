@@ -5,11 +5,11 @@
  * Commands go to their structure itself, so that each call there has one callee.
  */
 import type { Arena } from '#node/data/arena.ts';
-import { Hash } from '#node/data/hash/hash.ts';
-import { List } from '#node/data/list/list.ts';
-import { SetValue } from '#node/data/hash/set.ts';
-import { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
-import { Stream } from '#node/data/stream/stream.ts';
+import type { Hash } from '#node/data/hash/hash.ts';
+import type { SetValue } from '#node/data/hash/set.ts';
+import type { List } from '#node/data/list/list.ts';
+import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
+import type { Stream } from '#node/data/stream/stream.ts';
 import {
   type CollectionType,
   TYPE_HASH,
@@ -17,10 +17,11 @@ import {
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STREAM,
+  type ValueType,
 } from './record.ts';
 
 /** What a data structure can do, whichever it is. */
-interface Collection {
+export interface Collection {
   /** Where the one that was changed last is now. */
   readonly root: number;
   /** Elements of the open one. */
@@ -34,27 +35,42 @@ interface Collection {
   compactSlice(root: number, cursor: number, maxElements: number): number;
 }
 
+/** Creates the data structure of a type. Strings have none. */
+interface CollectionFactory {
+  readonly createCollection:
+    | ((arena: Arena, hashSeed: readonly [number, number]) => Collection)
+    | null;
+}
+
 export class Values {
+  // Typed shortcuts for the Redis types. Other types use {@link of}.
   readonly hash: Hash;
   readonly list: List;
   readonly set: SetValue;
   readonly sortedSet: SortedSet;
   readonly stream: Stream;
-  readonly #collections: Readonly<Record<CollectionType, Collection>>;
+  /** Indexed by type number. */
+  readonly #collections: Collection[] = [];
 
-  constructor(arena: Arena, hashSeed: readonly [number, number]) {
-    this.hash = new Hash(arena, hashSeed);
-    this.list = new List(arena);
-    this.set = new SetValue(arena, hashSeed);
-    this.sortedSet = new SortedSet(arena, hashSeed);
-    this.stream = new Stream(arena);
-    this.#collections = {
-      [TYPE_HASH]: this.hash,
-      [TYPE_LIST]: this.list,
-      [TYPE_SET]: this.set,
-      [TYPE_SORTED_SET]: this.sortedSet,
-      [TYPE_STREAM]: this.stream,
-    };
+  constructor(
+    arena: Arena,
+    hashSeed: readonly [number, number],
+    factories: Readonly<Record<ValueType, CollectionFactory>>,
+  ) {
+    for (const [type, { createCollection }] of Object.entries(factories)) {
+      if (createCollection !== null)
+        this.#collections[Number(type)] = createCollection(arena, hashSeed);
+    }
+    this.hash = this.of(TYPE_HASH) as Hash;
+    this.list = this.of(TYPE_LIST) as List;
+    this.set = this.of(TYPE_SET) as SetValue;
+    this.sortedSet = this.of(TYPE_SORTED_SET) as SortedSet;
+    this.stream = this.of(TYPE_STREAM) as Stream;
+  }
+
+  /** The data structure that the type's declaration created. */
+  of(type: CollectionType): Collection {
+    return this.#collections[type];
   }
 
   /** The root of a new, empty collection. */

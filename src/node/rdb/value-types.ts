@@ -29,5 +29,15 @@ export const RDB_TYPE = {
   hashListpackEx: 25,
 } as const;
 
+/** The RDB type that DUMP and export write for each `rdbForm` of a type declaration. Redis 7.0 and later reads all. */
+export const WRITTEN_RDB_TYPES = {
+  string: RDB_TYPE.string,
+  hash: RDB_TYPE.hash,
+  list: RDB_TYPE.list,
+  set: RDB_TYPE.set,
+  zset: RDB_TYPE.zset2,
+  stream: RDB_TYPE.stream2,
+} as const;
+
 /** The collections, as TYPE names them. */
 export type CollectionName = 'hash' | 'list' | 'set' | 'zset' | 'stream';

@@ -17,11 +17,9 @@ import {
   CHUNK_BYTES,
   type CollectionType,
   isValueType,
-  TYPE_HASH,
-  TYPE_LIST,
+  LONGEST_BYTES,
   TYPE_STRING,
   type ValueType,
-  LONGEST_BYTES,
 } from '#node/keyspace/record.ts';
 import type { PartTaker, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
 import type { ElementSource } from '#node/keyspace/types/declaration.ts';
@@ -42,7 +40,7 @@ import { ListParts } from './list-parts.ts';
 
 const TYPE_MASK = 7;
 const ENCODING_MASK = 3;
-const LARGEST_ENCODING = 2;
+
 /** What a record takes besides key and value, and to spare: together they must fit into one block of memory. */
 const RECORD_OVERHEAD = 4096;
 const NOTHING = new Uint8Array(0);
@@ -211,8 +209,7 @@ export class OpReader implements ElementSource, ElementTaker {
     head.type = type;
     head.encoding = (byte >>> ENCODING_SHIFT) & ENCODING_MASK;
     head.expiresAtMs = 0;
-    if (head.encoding > LARGEST_ENCODING && type !== TYPE_HASH)
-      this.#corrupt('an unknown encoding');
+    if (head.encoding > DECLARATIONS[type].largestEncoding) this.#corrupt('an unknown encoding');
     if ((byte & EXPIRES) !== 0) {
       head.expiresAtMs = this.float64();
       if (!Number.isFinite(head.expiresAtMs) || head.expiresAtMs === 0) this.#corrupt('no expiry');
@@ -260,7 +257,7 @@ export class OpReader implements ElementSource, ElementTaker {
       size,
       received: 0,
       place,
-      list: type === TYPE_LIST ? new ListParts(this.#loader) : null,
+      list: !isString && DECLARATIONS[type].isIndexed ? new ListParts(this.#loader) : null,
       chunks: new Uint8Array(isString ? Math.ceil(size / CHUNK_BYTES) : 0),
     });
   }

@@ -5,19 +5,14 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { newPlace } from '#node/keyspace/digest/content-digest.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
-import {
-  CHUNK_BYTES,
-  type CollectionType,
-  TYPE_HASH,
-  TYPE_LIST,
-  TYPE_SET,
-  TYPE_SORTED_SET,
-  TYPE_STRING,
-} from '#node/keyspace/record.ts';
+import { newPlace } from '#node/keyspace/digest/content-digest.ts';
+import { CHUNK_BYTES, type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { RecordHead, RecordTaker } from '#node/keyspace/transfer/record-visitor.ts';
 import type { LargeValue } from '#node/keyspace/transfer/scan-visitor.ts';
+import type { ElementSource } from '#node/keyspace/types/declaration.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import type { ElementSink } from '#node/keyspace/types/element-visitor.ts';
 import type { FileWriter } from './file-writer.ts';
 import type { KeyedHead, RecordWriter } from './record-writer.ts';
 
@@ -187,29 +182,14 @@ export class RecordFiler implements RecordTaker {
   #giveHeld(records: RecordWriter, value: LargeValue | null): void {
     const { bytes, length } = this.#elements;
     const reader = new ByteReader(bytes, 0, length);
-    const type = this.#head.type as CollectionType;
-    for (let left = this.#count; left > 0; left--) {
-      const score = type === TYPE_SORTED_SET ? reader.float64() : 0;
-      const first = this.#next(reader, this.#first);
-      if (type === TYPE_HASH) {
-        const second = this.#next(reader, this.#second);
-        if (value === null) records.addField(first, second);
-        else records.field(value, first, second);
-      } else if (type === TYPE_SORTED_SET) {
-        if (value === null) records.addScored(score, first);
-        else records.scored(value, score, first);
-      } else if (type === TYPE_LIST) {
-        if (value === null) records.addElement(this.#index++, first);
-        else records.element(value, this.#index++, first);
-      } else if (type === TYPE_SET) {
-        if (value === null) records.addMember(first);
-        else records.member(value, first);
-      } else if (value === null) {
-        records.addPart(first);
-      } else {
-        records.part(value, first);
-      }
-    }
+    const source: ElementSource = {
+      first: () => this.#next(reader, this.#first),
+      second: () => this.#next(reader, this.#second),
+      float64: () => reader.float64(),
+    };
+    const sink = value === null ? records : partsOf(records, value);
+    const declaration = DECLARATIONS[this.#head.type as CollectionType];
+    for (let left = this.#count; left > 0; left--) declaration.read(source, this.#index++, sink);
   }
 
   #next(reader: ByteReader, range: ByteRange): ByteRange {
@@ -217,4 +197,15 @@ export class RecordFiler implements RecordTaker {
     range.set(reader.bytes, viewOf(reader.bytes), start, reader.at);
     return range;
   }
+}
+
+/** Writes elements as parts of a large value. */
+function partsOf(records: RecordWriter, value: LargeValue): ElementSink {
+  return {
+    addField: (field, content) => records.field(value, field, content),
+    addMember: (member) => records.member(value, member),
+    addScored: (score, member) => records.scored(value, score, member),
+    addElement: (index, element) => records.element(value, index, element),
+    addPart: (part) => records.part(value, part),
+  };
 }

@@ -7,30 +7,16 @@ import { ByteWriter } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { DATABASE_COUNT, ownNameStart } from '#node/keyspace/databases.ts';
-import {
-  ENCODING_TIMED,
-  TYPE_HASH,
-  TYPE_STREAM,
-  VALUE_TYPES,
-  type ValueType,
-} from '#node/keyspace/record.ts';
+import { ENCODING_TIMED, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { PartTaker, RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { writeLength } from '#node/rdb/lengths.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { HeldStream } from './buffered-stream.ts';
-import { OPCODE } from './opcodes.ts';
-import type { RdbVersion } from './export-plan.ts';
 import { TimedFields } from './expiring-fields.ts';
-
-/** The forms that every Redis since 7.0 reads, by the number of the type. */
-const FORMS: Readonly<Record<ValueType, number>> = {
-  [VALUE_TYPES.string]: RDB_TYPE.string,
-  [VALUE_TYPES.hash]: RDB_TYPE.hash,
-  [VALUE_TYPES.list]: RDB_TYPE.list,
-  [VALUE_TYPES.set]: RDB_TYPE.set,
-  [VALUE_TYPES.zset]: RDB_TYPE.zset2,
-  [VALUE_TYPES.stream]: RDB_TYPE.stream2,
-};
+import type { RdbVersion } from './export-plan.ts';
+import { OPCODE } from './opcodes.ts';
+import { RdbUnsupportedTypeError } from './unsupported-type-error.ts';
 
 const EXPIRY_BYTES = 9;
 /** So much goes together. */
@@ -151,13 +137,14 @@ export class RdbRecords implements PartTaker {
 
   begin(head: RecordHead, key: ByteRange, size: number): number {
     const { type, encoding } = head;
+    const { rdbForm } = DECLARATIONS[type];
     const place = this.#placeOf(key);
     this.#select(place);
     this.#start = this.#out.length;
     this.#before(head, key);
     this.#timed =
-      type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0 ? new TimedFields() : null;
-    this.#stream = type === TYPE_STREAM ? new HeldStream() : null;
+      rdbForm === 'hash' && (encoding & ENCODING_TIMED) !== 0 ? new TimedFields() : null;
+    this.#stream = rdbForm === 'stream' ? new HeldStream() : null;
     if (this.#timed === null && this.#stream === null) writeLength(this.#out, size);
     this.#left = size;
     this.#resumed = null;
@@ -340,8 +327,11 @@ export class RdbRecords implements PartTaker {
       if (expiresAtMs > 0) out.uint53(Math.floor(expiresAtMs));
       else out.bigInt64(BigInt(Math.floor(expiresAtMs)));
     }
-    out.uint8(FORMS[type]);
     const own = ownNameStart(bytes, start, end);
+    const { rdbForm } = DECLARATIONS[type];
+    if (rdbForm === null)
+      throw new RdbUnsupportedTypeError(bytes.subarray(own, end), TYPE_NAMES[type]);
+    out.uint8(WRITTEN_RDB_TYPES[rdbForm]);
     writeLength(out, end - own);
     out.view(view, own, end);
   }

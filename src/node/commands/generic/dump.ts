@@ -2,18 +2,9 @@
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { endPayload } from '#node/rdb/payload.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { ValueWriter } from '#node/rdb/value-writer.ts';
 import { ERRORS } from '#node/resp/errors.ts';
-
-const FORMS = {
-  string: RDB_TYPE.string,
-  list: RDB_TYPE.list,
-  set: RDB_TYPE.set,
-  zset: RDB_TYPE.zset2,
-  hash: RDB_TYPE.hash,
-  stream: RDB_TYPE.stream2,
-} as const;
 
 const payload = new ByteWriter();
 
@@ -23,14 +14,21 @@ function run({ args, keyspace, reply, session }: CommandContext): void {
     reply.null();
     return;
   }
-  if (type === 'hash' && keyspace.hashes.fieldsExpire) {
+  const form = keyspace.rdbFormOfFound();
+  if (form === null) {
+    reply.error(
+      `ERR DUMP cannot serialize a value of type ${type}: the RDB format does not support it`,
+    );
+    return;
+  }
+  if (form === 'hash' && keyspace.hashes.fieldsExpire) {
     reply.error(ERRORS.timedHashNotDumped);
     return;
   }
-  payload.uint8(FORMS[type]);
+  payload.uint8(WRITTEN_RDB_TYPES[form]);
   // no argument is longer, so no RESTORE could take more
   const { bulkBytes, replyBytes } = session.limits;
-  const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), type === 'stream');
+  const writer = new ValueWriter(payload, Math.min(bulkBytes, replyBytes), form === 'stream');
   keyspace.giveFound(writer);
   writer.end();
   if (writer.overflowed) {

@@ -11,7 +11,8 @@ import type { SlotIndex } from '#node/keyspace/slot-index.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import { ContentDigest } from './content-digest.ts';
-import { type ValueDigest, VISIT_BYTES } from './value-digest.ts';
+import { VISIT_BYTES } from './progress.ts';
+import type { ValueDigest } from './value-digest.ts';
 
 /** Records that are looked for at a time. */
 const FOUND_AT_ONCE = 64;

@@ -92,6 +92,24 @@ export const EFFECT = {
   libraryDelete: 51,
 } as const;
 
+/** Operations that only stand in rows; their numbers are not those of effects. */
+export const UNDO = {
+  /** record (u32), expiry ms: a deleted key is there again. */
+  restore: 0xe0,
+  /** key, offset, old length, bytes: what a string was there, before it was written into. */
+  unwrite: 0xe1,
+  /** The index before a FLUSHALL is the index again. */
+  flushAll: 0xe2,
+  /** Tables that were put aside are in the index again. */
+  drop: 0xe3,
+  /** key, last id before: the last entry of a stream was not added. */
+  streamUnadd: 0xe4,
+  /** key, id, content: an entry that was deleted is there again. */
+  streamPut: 0xe5,
+  /** key, group, last delivered id and entries read before, count: so many entries are pending no more. */
+  streamUndeliver: 0xe6,
+} as const;
+
 export type EffectOp = (typeof EFFECT)[keyof typeof EFFECT];
 
 /** `flags`: a byte, and a 64-bit float if its last bit is set. */

@@ -1,75 +1,72 @@
-/** Writes what makes a value out of its elements: for each the effect that adds it to a key. */
+/**
+ * Writes the effects that recreate a value from its elements, for slot migration and for RESTORE. A type overrides
+ * the method of its element form.
+ */
 import { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
-import { EFFECT, type EffectWriter } from './effects.ts';
-import { recordPart } from '#node/keyspace/types/stream/part-effects.ts';
-import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
 import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
+import { EFFECT, type EffectWriter } from './effects.ts';
 
-export class ElementRecorder implements ElementTaker {
-  readonly #recorder: EffectWriter;
-  readonly #key = new ByteRange();
-  #isTimed = false;
+const WRONG_FORM = 'a value is recorded in the element form of its type';
+
+export abstract class ElementRecorder implements ElementTaker {
+  protected readonly recorder: EffectWriter;
+  protected readonly key = new ByteRange();
+  protected encoding = 0;
+  /** The expiry that {@link end} still has to record; 0 for none. */
+  protected expiresAtMs = 0;
 
   constructor(recorder: EffectWriter) {
-    this.#recorder = recorder;
+    this.recorder = recorder;
   }
 
-  /**
-   * What is given from now on is added to this key.
-   * @param isTimed it is a hash whose fields may expire: values begin with the time (record.ts), and it becomes such a
-   *   hash again, even if no field has one.
-   */
-  begin({ bytes, view, start, end }: ByteRange, isTimed: boolean): void {
-    this.#key.set(bytes, view, start, end);
-    this.#isTimed = isTimed;
+  /** The following elements belong to this key. */
+  begin({ bytes, view, start, end }: ByteRange, encoding: number, expiresAtMs: number): void {
+    this.key.set(bytes, view, start, end);
+    this.encoding = encoding;
+    this.expiresAtMs = expiresAtMs;
   }
 
-  addString(): void {
-    invariant(false, 'a string is recorded whole');
+  /** Records the expiry of the key, after its last element. */
+  end(): void {
+    if (this.expiresAtMs === 0) return;
+    this.beginEffect(EFFECT.setExpiry);
+    this.recorder.float64(this.expiresAtMs);
   }
 
   addSize(): void {
-    // whoever adds the elements counts them
+    // The size follows from the effects.
   }
 
-  addField(field: ByteRange, value: ByteRange): void {
-    const recorder = this.#recorder;
-    const { view, start, end } = value;
-    this.#begin(this.#isTimed ? EFFECT.hashSetUntil : EFFECT.hashSet);
-    this.#bytes(field);
-    const from = this.#isTimed ? start + FIELD_PREFIX_BYTES : start;
-    recorder.writer.view(view, start, from);
-    recorder.view(view, from, end);
+  addString(_value: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  addMember(member: ByteRange): void {
-    this.#begin(EFFECT.setAdd);
-    this.#bytes(member);
+  addField(_field: ByteRange, _value: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  addScored(score: number, member: ByteRange): void {
-    this.#begin(EFFECT.sortedSetAdd);
-    this.#recorder.float64(score);
-    this.#bytes(member);
+  addMember(_member: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  addElement(_index: number, element: ByteRange): void {
-    this.#begin(EFFECT.listPush);
-    this.#recorder.uint8(0);
-    this.#bytes(element);
+  addScored(_score: number, _member: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  addPart(part: ByteRange): void {
-    const { bytes, start, end } = this.#key;
-    recordPart(this.#recorder, bytes, start, end, part);
+  addElement(_index: number, _element: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  #begin(op: number): void {
-    this.#recorder.beginRange(op, this.#key);
+  addPart(_part: ByteRange): void {
+    invariant(false, WRONG_FORM);
   }
 
-  #bytes({ view, start, end }: ByteRange): void {
-    this.#recorder.view(view, start, end);
+  protected beginEffect(op: number): void {
+    this.recorder.beginRange(op, this.key);
+  }
+
+  protected writeBytes({ view, start, end }: ByteRange): void {
+    this.recorder.view(view, start, end);
   }
 }

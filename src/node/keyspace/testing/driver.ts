@@ -1,12 +1,11 @@
 /** A keyspace with string arguments, for tests: one character a byte. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
-import { unreachable } from '#base/invariant.ts';
+import { StreamPartWriter } from '#node/data/stream/parts.ts';
 import { DATABASE_COUNT, prefixOf } from '#node/keyspace/databases.ts';
 import { type ElementTaker, Keyspace } from '#node/keyspace/keyspace.ts';
-import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import { ENCODING_TIMED, TYPE_NAMES, type TypeName } from '#node/keyspace/record.ts';
-import { StreamPartWriter } from '#node/data/stream/parts.ts';
+import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { Values } from '#node/keyspace/values.ts';
 import { describe, hashOf, type ModelKey, type ModelValue } from './model.ts';
 import { streamOf } from './stream-model.ts';
@@ -259,7 +258,7 @@ function valueOf(
       return streamOf(parts);
     }
     default:
-      return unreachable(type);
+      throw new Error(`the model has no type ${String(type)}`);
   }
 }
 

@@ -17,10 +17,7 @@ import { invariant } from '#base/invariant.ts';
 import { type CollectionType, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Records } from '#node/keyspace/records.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
-import { OpenList } from '#node/keyspace/types/list/declaration.ts';
-import { OpenStream } from '#node/keyspace/types/stream/declaration.ts';
-import { OpenString } from '#node/keyspace/types/string/declaration.ts';
-import { MarkedValue, type OpenValue, type ValueSource } from './open-value.ts';
+import { MarkedValue, type OpenValue, type ScannedValues, type ValueSource } from './open-value.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { WalkVisitor } from './scan-visitor.ts';
 
@@ -33,7 +30,7 @@ interface LargeValueStore extends ValueSource {
   };
 }
 
-export class LargeValues {
+export class LargeValues implements ScannedValues {
   /** Whether there are any: what changes a value asks this first. */
   any = false;
   readonly #store: LargeValueStore;
@@ -75,7 +72,7 @@ export class LargeValues {
       value.slice(budget - used);
       // going to a value costs, too
       used += value.cost - before + 1;
-      this.#closeIfDone(value);
+      this.closeIfDone(value);
       if (used >= budget) break;
     }
     return used;
@@ -145,59 +142,14 @@ export class LargeValues {
     const value = this.#values.get(root);
     if (!(value instanceof MarkedValue)) return;
     value.beforeElement(bytes, start, end);
-    this.#closeIfDone(value);
+    this.closeIfDone(value);
   }
 
-  /** The bytes from `start` to `end` of the string of this record. */
-  beforeBytes(record: number, start: number, end: number): void {
-    const value = this.#values.get(record);
-    if (!(value instanceof OpenString)) return;
-    value.beforeBytes(start, end);
-    this.#closeIfDone(value);
+  at(address: number): OpenValue | undefined {
+    return this.#values.get(address);
   }
 
-  /** An element comes before the one at `index`, or at the end, of a list. */
-  beforeInsert(root: number, index: number): void {
-    this.#listAt(root)?.beforeInsert(index);
-  }
-
-  /** The element at `index` of a list is replaced. */
-  beforeReplace(root: number, index: number): void {
-    const list = this.#listAt(root);
-    if (list === null) return;
-    list.beforeChange(index, index + 1);
-    this.#closeIfDone(list);
-  }
-
-  /** The elements [index, index + count) of a list are removed. */
-  beforeRemove(root: number, index: number, count: number): void {
-    const list = this.#listAt(root);
-    if (list === null) return;
-    list.beforeRemove(index, count);
-    this.#closeIfDone(list);
-  }
-
-  /** The list is changed all over: all that is left of it is handed out. */
-  beforeAll(root: number): void {
-    const list = this.#listAt(root);
-    if (list === null) return;
-    list.beforeChange(0, Infinity);
-    this.#close(list);
-  }
-
-  /** The stream, if it is one that is being handed out. */
-  streamAt(root: number): OpenStream | null {
-    if (!this.any) return null;
-    const value = this.#values.get(root);
-    return value instanceof OpenStream ? value : null;
-  }
-
-  #listAt(root: number): OpenList | null {
-    const value = this.#values.get(root);
-    return value instanceof OpenList ? value : null;
-  }
-
-  #closeIfDone(value: OpenValue): void {
+  closeIfDone(value: OpenValue): void {
     if (value.left === 0) this.#close(value);
   }
 

@@ -11,28 +11,29 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { invariant } from '#base/invariant.ts';
-import { listpackEntryBytes } from '#node/data/list/listpack-bytes.ts';
-import { readPart } from '#node/data/stream/parts.ts';
+import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { ownNameStart, tableOf } from '#node/keyspace/databases.ts';
 import {
-  FIELD_PREFIX_BYTES,
-  FIELD_TIME_AT,
+  type CollectionType,
   HEADER_BYTES,
   NO_TIME_MASK,
   TIME_SHIFT,
   TYPE_LIST,
   TYPE_STRING,
 } from '#node/keyspace/record.ts';
-import type { PartTaker, RecordHead } from './record-visitor.ts';
 import type { Store } from '#node/keyspace/store.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import type { ValueBuilder } from '#node/keyspace/types/value-builder.ts';
+import type { PartTaker, RecordHead } from './record-visitor.ts';
 
 export class Loader implements PartTaker {
   readonly #store: Store;
-  /** The collection that is filled, and where it is now. */
+  /** Indexed by type number; created on first use. */
+  readonly #builders: (ValueBuilder | undefined)[] = [];
+  /** The record of the collection that is being filled, and the builder of its type. */
   #record = 0;
-  #root = 0;
+  #builder: ValueBuilder | null = null;
 
   constructor(store: Store) {
     this.#store = store;
@@ -73,78 +74,49 @@ export class Loader implements PartTaker {
     const { type, encoding } = head;
     const store = this.#store;
     invariant(type !== TYPE_STRING, 'a string is no collection');
-    this.#root = store.values.create(type);
-    this.#record = this.#insert(
-      store.makeCollectionRecord(bytes, start, end, type, encoding, this.#root),
-      head,
-    );
-    return this.#record;
+    const root = store.values.create(type);
+    const record = store.makeCollectionRecord(bytes, start, end, type, encoding, root);
+    this.resume(this.#insert(record, head));
+    return record;
   }
 
   resume(record: number): void {
+    const store = this.#store;
+    const { records } = store;
+    const type = records.typeOf(record) as CollectionType;
     this.#record = record;
-    this.#root = this.#store.records.rootOf(record);
+    this.#builder = this.#builders[type] ??= DECLARATIONS[type].createBuilder(store);
+    this.#builder.open(records.rootOf(record), records.encodingOf(record));
   }
 
   end(): void {
-    const { records } = this.#store;
-    records.setRootOf(this.#record, this.#root);
-    if (records.isTimed(this.#record)) this.#store.scheduleFields(this.#record, 0);
-    this.#record = 0;
+    this.#open.close(this.#record);
+    this.#builder = null;
   }
 
   addField(field: ByteRange, value: ByteRange): boolean {
-    const { values, records } = this.#store;
-    const { hash } = values;
-    if (records.isTimed(this.#record) && !this.#noteTime(value)) return false;
-    if (hash.seek(this.#root, field.bytes, field.start, field.end)) return false;
-    hash.put(field.bytes, field.start, field.end, value.bytes, value.start, value.end);
-    this.#root = hash.root;
-    return true;
-  }
-
-  /** A value of a hash whose fields may expire begins with when; false when it is too short for that. */
-  #noteTime({ view, start, length }: ByteRange): boolean {
-    if (length < FIELD_PREFIX_BYTES) return false;
-    const { records } = this.#store;
-    const time = view.getFloat64(start, true);
-    const first = records.timeOf(this.#record, FIELD_TIME_AT);
-    if (time !== 0 && (first === 0 || time < first)) {
-      records.setTimeOf(this.#record, FIELD_TIME_AT, time);
-    }
-    return true;
+    return this.#open.addField(field, value);
   }
 
   addMember(member: ByteRange): boolean {
-    const { set } = this.#store.values;
-    if (!set.add(this.#root, member.bytes, member.start, member.end)) return false;
-    this.#root = set.root;
-    return true;
+    return this.#open.addMember(member);
   }
 
   addScored(score: number, member: ByteRange): boolean {
-    const { sortedSet } = this.#store.values;
-    const { bytes, start, end } = member;
-    if (sortedSet.add(this.#root, score, bytes, start, end) !== 'added') return false;
-    this.#root = sortedSet.root;
-    return true;
+    return this.#open.addScored(score, member);
   }
 
   addPart(part: ByteRange): boolean {
-    const { stream } = this.#store.values;
-    stream.open(this.#root);
-    return readPart(stream, part);
+    return this.#open.addPart(part);
   }
 
   addElement(element: ByteRange): void {
-    const { list } = this.#store.values;
-    const { bytes, start, end } = element;
-    list.push(this.#root, false, bytes, start, end);
-    this.#root = list.root;
-    const { records } = this.#store;
-    const listpackBytes = records.extraWordOf(this.#record, 0);
-    const added = listpackEntryBytes(bytes, start, end);
-    records.setExtraWordOf(this.#record, 0, listpackBytes + added);
+    this.#open.addElement(element);
+  }
+
+  get #open(): ValueBuilder {
+    invariant(this.#builder !== null, 'elements follow begin or resume');
+    return this.#builder;
   }
 
   beginAside(): number {

@@ -76,3 +76,16 @@ export abstract class MarkedValue extends OpenValue {
   /** The element of this name is about to change, or to come. */
   abstract beforeElement(bytes: Uint8Array, start: number, end: number): void;
 }
+
+/** The large values that a scan is emitting. A type API notifies the scan through this before it changes a value. */
+export interface ScannedValues {
+  /** False if there are none. Test this first: it is the only cost while no scan runs. */
+  readonly any: boolean;
+  holds(address: number): boolean;
+  /** The value with this root, or the string with this record. */
+  at(address: number): OpenValue | undefined;
+  /** Ends the scan of a value if all its elements have been emitted. */
+  closeIfDone(value: OpenValue): void;
+  /** The element bytes[start, end) of a {@link MarkedValue} is about to change. */
+  beforeElement(root: number, bytes: Uint8Array, start: number, end: number): void;
+}

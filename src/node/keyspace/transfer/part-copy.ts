@@ -9,6 +9,9 @@ import type { EffectWriter } from '#node/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
 import type { RecordReader } from './record-reader.ts';
 
+/** Each effect repeats the key, so a packed value with many elements and a longer key is also copied in parts. */
+export const LONG_KEY_BYTES = 256;
+
 /** Where a value is read, and where its copy goes. */
 export interface Copying {
   readonly store: { readonly table: Table; readonly reader: RecordReader };

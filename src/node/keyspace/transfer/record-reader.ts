@@ -18,7 +18,7 @@ import {
   TYPE_STRING,
   type ValueType,
 } from '#node/keyspace/record.ts';
-import { Values } from '#node/keyspace/values.ts';
+import type { Values } from '#node/keyspace/values.ts';
 
 export class RecordReader {
   readonly key = new ByteRange();
@@ -36,9 +36,9 @@ export class RecordReader {
   readonly values: Values;
   readonly #arena: Arena;
 
-  constructor(arena: Arena, hashSeed: readonly [number, number]) {
+  constructor(arena: Arena, values: Values) {
     this.#arena = arena;
-    this.values = new Values(arena, hashSeed);
+    this.values = values;
   }
 
   /** Goes to a record whose expiry is in this heap. */

@@ -15,28 +15,17 @@
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { tableOf } from '#node/keyspace/databases.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { EFFECT, EffectWriter } from '#node/keyspace/effects/effects.ts';
-import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
-import type { PartCopy } from './part-copy.ts';
-import {
-  ENCODING_TIMED,
-  TYPE_HASH,
-  TYPE_LIST,
-  TYPE_STREAM,
-  TYPE_STRING,
-  type ValueType,
-} from '#node/keyspace/record.ts';
-import type { RecordReader } from './record-reader.ts';
+import type { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import { EffectReader } from '#node/keyspace/effects/reader.ts';
+import type { ValueType } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import type { PartCopy } from './part-copy.ts';
+import type { RecordReader } from './record-reader.ts';
 
 /** Records that are looked for at a time. */
 const FOUND_AT_ONCE = 64;
-/** A longer string is copied in parts. */
-const LONG_STRING = 128 * 1024;
-/** A packed list or stream with a longer key is copied in parts too: each of up to 2,000 elements repeats the key. */
-const LONG_KEY = 256;
 /** A value that had to be begun anew so often does not get through while it changes. */
 const MOST_BEGINNINGS = 3;
 const NOTHING = new Uint8Array(0);
@@ -57,7 +46,8 @@ export class SlotCopy {
   readonly #last: number;
   readonly #out: ByteWriter;
   readonly #recorder: EffectWriter;
-  readonly #elements: ElementRecorder;
+  /** Indexed by type number; created on first use. */
+  readonly #elements: (ElementRecorder | undefined)[] = [];
   readonly #effects = new EffectReader();
   /** All keys were copied of the slots before this one, and of this one those below the hash. */
   #slot: number;
@@ -79,7 +69,7 @@ export class SlotCopy {
     this.#last = last;
     this.#out = out;
     this.#recorder = new EffectWriter(out);
-    this.#elements = new ElementRecorder(this.#recorder);
+
     this.#slot = first;
   }
 
@@ -159,25 +149,17 @@ export class SlotCopy {
   }
 
   #copyWhole(reader: RecordReader): void {
-    const recorder = this.#recorder;
-    const { key, value, type, encoding, expiresAtMs } = reader;
+    const elements = this.#beginElements(reader);
+    DECLARATIONS[reader.type].give(reader, elements);
+    elements.end();
     this.keys++;
-    if (type === TYPE_STRING) {
-      recorder.beginRange(EFFECT.set, key);
-      recorder.uint8((encoding << 1) | (expiresAtMs === 0 ? 0 : 1));
-      if (expiresAtMs !== 0) recorder.float64(expiresAtMs);
-      recorder.view(value.view, value.start, value.end);
-      return;
-    }
-    this.#elements.begin(key, isTimed(reader));
-    DECLARATIONS[type].give(reader, this.#elements);
-    this.#copyExpiry(reader);
   }
 
-  #copyExpiry({ key, expiresAtMs }: RecordReader): void {
-    if (expiresAtMs === 0) return;
-    this.#recorder.beginRange(EFFECT.setExpiry, key);
-    this.#recorder.float64(expiresAtMs);
+  /** Returns the recorder of the value's type, set to the value's key. */
+  #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
+    const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
+    elements.begin(key, encoding, expiresAtMs);
+    return elements;
   }
 
   /** Copies the missing key that is under way, or the first: as a whole, or more of it. */
@@ -201,7 +183,7 @@ export class SlotCopy {
   #copyParts(key: Uint8Array, name: string, most: number): boolean {
     const { reader } = this.#store;
     const { type } = reader;
-    const elements = this.#elements;
+    const elements = this.#beginElements(reader);
     if (this.#begun === null) {
       const copying = {
         store: this.#store,
@@ -212,16 +194,10 @@ export class SlotCopy {
       };
       this.#begun = { key, name, type, parts: DECLARATIONS[type].copyParts(copying) };
     }
-    elements.begin(reader.key, isTimed(reader));
+
     if (!this.#begun.parts.step(most)) return false;
     this.keys++;
-    if (isTimed(reader)) {
-      // a field that is gone may have made it one whose fields expire
-      const { hash } = reader.values;
-      hash.first();
-      elements.addField(hash.field, hash.value);
-    }
-    this.#copyExpiry(reader);
+    elements.end();
     return true;
   }
 
@@ -329,11 +305,6 @@ export class SlotCopy {
   }
 }
 
-function isTimed({ type, encoding }: RecordReader): boolean {
-  return type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
-}
-
-function isLarge({ type, key, value, isLarge: isMany }: RecordReader): boolean {
-  if ((type === TYPE_LIST || type === TYPE_STREAM) && key.length > LONG_KEY) return true;
-  return type === TYPE_STRING ? value.length > LONG_STRING : isMany;
+function isLarge(reader: RecordReader): boolean {
+  return DECLARATIONS[reader.type].isCopiedInParts(reader);
 }

@@ -8,7 +8,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
 } from '#node/keyspace/record.ts';
-import type { CollectionDeclaration, ValueDeclaration } from './declaration.ts';
+import type { CollectionDeclaration, StringDeclaration } from './declaration.ts';
 import { hashType } from './hash/declaration.ts';
 import { listType } from './list/declaration.ts';
 import { setType } from './set/declaration.ts';
@@ -17,7 +17,7 @@ import { streamType } from './stream/declaration.ts';
 import { stringType } from './string/declaration.ts';
 
 type Declarations = Readonly<
-  Record<typeof TYPE_STRING, ValueDeclaration> & Record<CollectionType, CollectionDeclaration>
+  Record<typeof TYPE_STRING, StringDeclaration> & Record<CollectionType, CollectionDeclaration>
 >;
 
 export const DECLARATIONS: Declarations = {

@@ -3,7 +3,6 @@
  * was copied, and its changes are passed on, or will be, with all changes until then.
  */
 import type { EffectReader } from '#node/keyspace/effects/reader.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { type Copying, PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 const FIRST_COUNT = 8;
@@ -14,18 +13,23 @@ interface ScannedTable {
   scan(cursor: number, count: number, visit: () => void): number;
 }
 
+/** For each effect of the type, the number of operand bytes between the key and the element's name. */
+export type ElementOffsets = Readonly<Partial<Record<number, number>>>;
+
 export class CopiedTable extends PartCopy {
   /** All elements below this hash were copied. */
   #cursor = 0;
   #copied = 0;
   #bytes = 0;
   readonly #table: ScannedTable;
+  readonly #offsets: ElementOffsets;
   readonly #visit: () => void;
 
   /** @param visit copies the element that the table is at. */
-  constructor(copying: Copying, table: ScannedTable, visit: () => void) {
+  constructor(copying: Copying, table: ScannedTable, offsets: ElementOffsets, visit: () => void) {
     super(copying);
     this.#table = table;
+    this.#offsets = offsets;
     this.#visit = () => {
       this.#copied++;
       visit();
@@ -45,23 +49,10 @@ export class CopiedTable extends PartCopy {
   }
 
   override pass(effect: EffectReader): boolean {
-    switch (effect.op) {
-      case EFFECT.sortedSetAdd:
-        effect.openOperands();
-        effect.skip(8);
-        break;
-      case EFFECT.hashSet:
-      case EFFECT.hashSetUntil:
-      case EFFECT.hashExpire:
-      case EFFECT.hashDelete:
-      case EFFECT.setAdd:
-      case EFFECT.setRemove:
-      case EFFECT.sortedSetRemove:
-        effect.openOperands();
-        break;
-      default:
-        return false;
-    }
+    const offset = this.#offsets[effect.op];
+    if (offset === undefined) return false;
+    effect.openOperands();
+    effect.skip(offset);
     effect.readBytes();
     const { bytes, valueStart, valueEnd } = effect;
     // tables of keys and of elements have the same hash

@@ -23,7 +23,7 @@ import {
   TYPE_HASH,
 } from '#node/keyspace/record.ts';
 import type { Records } from '#node/keyspace/records.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 /** Draws of a field until one is found that is not past its time. */
 const MOST_TRIES = 100;
@@ -46,10 +46,10 @@ export class Hashes {
   #timed = 0;
   /** A value with its time before it. */
   readonly #prefixed = new ByteWriter();
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #hash: Hash;
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     this.#store = store;
     this.#hash = store.values.hash;
     this.field = this.#hash.field;

@@ -1,14 +1,23 @@
-/** Hashes, as whatever goes over values of any type knows them. Changed by hashes.ts. */
-import type { Hash } from '#node/data/hash/hash.ts';
-import type { Opening } from '#node/keyspace/transfer/open-value.ts';
+/** The declaration of the hash type. */
+import { Hash } from '#node/data/hash/hash.ts';
 import { ENCODING_LARGE, ENCODING_TIMED } from '#node/keyspace/record.ts';
-import { CopiedTable } from '#node/keyspace/types/table-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
-import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+import { Hashes } from './api.ts';
+import { HashBuilder } from './builder.ts';
+import { CopiedHash, HashRecorder } from './copy.ts';
+import { HASH_EFFECTS, HashEffects } from './effects.ts';
+import { OpenHash } from './scan.ts';
 
-export const hashType: CollectionDeclaration = {
+export const hashType: CollectionDeclaration<Hashes> = {
   isIndexed: false,
+  largestEncoding: ENCODING_LARGE | ENCODING_TIMED,
+  rdbForm: 'hash',
+  effects: HASH_EFFECTS,
   extraWords: [],
+  createCollection: (arena, hashSeed) => new Hash(arena, hashSeed),
+  createApi: (store) => new Hashes(store),
+  createEffectHandler: (store, api) => new HashEffects(store, api),
+  createBuilder: (store) => new HashBuilder(store),
 
   encodingName(encoding) {
     if ((encoding & ENCODING_LARGE) !== 0) return 'hashtable';
@@ -20,35 +29,21 @@ export const hashType: CollectionDeclaration = {
     for (let more = hash.first(); more; more = hash.next()) taker.addField(hash.field, hash.value);
   },
 
-  read(source, _index, taker) {
+  read(source, _index, sink) {
     const field = source.first();
-    taker.addField(field, source.second());
+    sink.addField(field, source.second());
+  },
+
+  digestInSteps(progress) {
+    return ({ values: { hash } }) =>
+      progress.scan(hash, () => {
+        progress.content.addField(hash.field, hash.value);
+        progress.charge(hash.field.length + hash.value.length);
+      });
   },
 
   open: (opening) => new OpenHash(opening),
-
-  copyParts(copying) {
-    const { hash } = copying.store.reader.values;
-    return new CopiedTable(copying, hash, () => copying.elements.addField(hash.field, hash.value));
-  },
+  createRecorder: (writer) => new HashRecorder(writer),
+  isCopiedInParts: ({ isLarge }) => isLarge,
+  copyParts: (copying) => new CopiedHash(copying),
 };
-
-class OpenHash extends MarkedTable {
-  readonly #hash: Hash;
-
-  constructor(opening: Opening) {
-    const { hash } = opening.store.reader.values;
-    super(opening, hash);
-    this.#hash = hash;
-  }
-
-  protected override pass(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#hash.passField(bytes, start, end);
-  }
-
-  protected override handOut(): void {
-    const { field, value } = this.#hash;
-    this.visitor?.field(this, field, value);
-    this.count(field.length + value.length);
-  }
-}

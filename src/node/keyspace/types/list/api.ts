@@ -10,7 +10,8 @@ import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/list/listpa
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { listEncodingAfterGrowing, listEncodingAfterShrinking } from '#node/keyspace/encodings.ts';
 import { TYPE_LIST } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
+import { beforeChange, beforeInsert, beforeRemove } from './scan.ts';
 
 /** A change that takes more elements away than this is not prepared for being undone. */
 const MOST_KEPT_ELEMENTS = 256;
@@ -19,12 +20,12 @@ const NOTHING_WANTED = -1;
 export class Lists {
   /** Where the reading methods stand. */
   readonly element: ByteRange;
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #list: List;
   /** Indexes of equal elements, in the order in which they were met. */
   readonly #found = new Int32Array(MOST_KEPT_ELEMENTS);
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     this.#store = store;
     this.#list = store.values.list;
     this.element = this.#list.element;
@@ -73,7 +74,7 @@ export class Lists {
       store.undo.uint8(atHead ? 1 : 0);
       store.undo.end();
     }
-    if (atHead && store.large.any) store.large.beforeInsert(root, 0);
+    if (atHead && store.large.any) beforeInsert(store.large, root, 0);
     list.push(root, atHead, element, elementStart, elementEnd);
     if (
       this.#changed(
@@ -107,7 +108,7 @@ export class Lists {
         store.undo.range(element);
         store.undo.end();
       }
-      if (store.large.any) store.large.beforeRemove(root, atHead ? 0 : list.size - 1, 1);
+      if (store.large.any) beforeRemove(store.large, root, atHead ? 0 : list.size - 1, 1);
       list.pop(root, atHead);
       if (!this.#changed(-bytes, NOTHING_WANTED)) return;
     }
@@ -135,7 +136,7 @@ export class Lists {
       store.undo.integer(1);
       store.undo.end();
     }
-    if (store.large.any) store.large.beforeInsert(root, index);
+    if (store.large.any) beforeInsert(store.large, root, index);
     list.insert(root, index, element, elementStart, elementEnd);
     if (
       this.#changed(
@@ -173,7 +174,7 @@ export class Lists {
       store.undo.range(old);
       store.undo.end();
     }
-    if (store.large.any) store.large.beforeReplace(root, index);
+    if (store.large.any) beforeChange(store.large, root, index, index + 1);
     list.replace(root, index, element, elementStart, elementEnd);
     const bytes = listpackEntryBytes(element, elementStart, elementEnd) - oldBytes;
     if (this.#changed(bytes, elementEnd - elementStart)) {
@@ -203,7 +204,7 @@ export class Lists {
     } else {
       if (store.keeping) this.#keepRange(key, keyStart, keyEnd, from, removed);
       const bytes = this.#bytesOutside(from, removed) - this.#listpackBytes;
-      if (store.large.any) store.large.beforeRemove(root, from, removed);
+      if (store.large.any) beforeRemove(store.large, root, from, removed);
       list.removeRange(root, from, removed);
       if (!this.#changed(bytes, NOTHING_WANTED)) return;
     }
@@ -332,12 +333,12 @@ export class Lists {
   #handOutEqual(root: number, count: number, fromTail: boolean): void {
     const { large } = this.#store;
     if (count > MOST_KEPT_ELEMENTS) {
-      large.beforeAll(root);
+      beforeChange(large, root, 0, Infinity);
       return;
     }
     // from the last on, so that those before keep their indexes
     for (let i = 0; i < count; i++) {
-      large.beforeRemove(root, this.#found[fromTail ? i : count - 1 - i], 1);
+      beforeRemove(large, root, this.#found[fromTail ? i : count - 1 - i], 1);
     }
   }
 

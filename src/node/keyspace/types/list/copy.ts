@@ -1,6 +1,8 @@
 /** Copies a large list from its head on: changes of what was copied are passed on, with what they say of the rest. */
-import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 export class CopiedList extends PartCopy {
@@ -68,5 +70,13 @@ export class CopiedList extends PartCopy {
     recorder.begin(EFFECT.listRemoveRange, key, 0, key.length);
     recorder.integer(index);
     recorder.integer(copied);
+  }
+}
+
+export class ListRecorder extends ElementRecorder {
+  override addElement(_index: number, element: ByteRange): void {
+    this.beginEffect(EFFECT.listPush);
+    this.recorder.uint8(0);
+    this.writeBytes(element);
   }
 }

@@ -1,18 +1,25 @@
-/** Lists, as whatever goes over values of any type knows them. Changed by lists.ts. */
-import { invariant } from '#base/invariant.ts';
+/** The declaration of the list type. */
+import { List } from '#node/data/list/list.ts';
 import { EMPTY_LISTPACK_BYTES } from '#node/data/list/listpack-bytes.ts';
-import { ListRegions, type Stretch } from './regions.ts';
-import { OpenValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
 import { ENCODING_LARGE } from '#node/keyspace/record.ts';
-import { CopiedList } from './copy.ts';
+import { LONG_KEY_BYTES } from '#node/keyspace/transfer/part-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
+import { Lists } from './api.ts';
+import { ListBuilder } from './builder.ts';
+import { CopiedList, ListRecorder } from './copy.ts';
+import { LIST_EFFECTS, ListEffects } from './effects.ts';
+import { OpenList } from './scan.ts';
 
-/** With an element that is about to change go neighbours that cost this, which will probably change next. */
-const AHEAD = 64;
-
-export const listType: CollectionDeclaration = {
+export const listType: CollectionDeclaration<Lists> = {
   isIndexed: true,
+  largestEncoding: ENCODING_LARGE,
+  rdbForm: 'list',
+  effects: LIST_EFFECTS,
   extraWords: [EMPTY_LISTPACK_BYTES],
+  createCollection: (arena) => new List(arena),
+  createApi: (store) => new Lists(store),
+  createEffectHandler: (store, api) => new ListEffects(store, api),
+  createBuilder: (store) => new ListBuilder(store),
 
   encodingName: (encoding) => (encoding === ENCODING_LARGE ? 'quicklist' : 'listpack'),
 
@@ -22,70 +29,21 @@ export const listType: CollectionDeclaration = {
     for (let more = list.seek(0); more; more = list.next()) taker.addElement(index++, list.element);
   },
 
-  read: (source, index, taker) => taker.addElement(index, source.first()),
+  read: (source, index, sink) => sink.addElement(index, source.first()),
+
+  digestInSteps(progress) {
+    let index = 0;
+    return ({ values: { list } }) => {
+      for (let more = list.seek(index); more; more = list.next()) {
+        if (!progress.affords(list.element.length)) return null;
+        progress.content.addElement(index++, list.element);
+      }
+      return list.size;
+    };
+  },
 
   open: (opening) => new OpenList(opening),
-
+  createRecorder: (writer) => new ListRecorder(writer),
+  isCopiedInParts: ({ isLarge, key }) => isLarge || key.length > LONG_KEY_BYTES,
   copyParts: (copying) => new CopiedList(copying),
 };
-
-/** Handed out by the stretches that are left of it. */
-export class OpenList extends OpenValue {
-  readonly #regions: ListRegions;
-
-  constructor(opening: Opening) {
-    super(opening, opening.size);
-    this.#regions = new ListRegions(opening.size);
-  }
-
-  override slice(budget: number): void {
-    const limit = this.cost + budget;
-    while (this.left > 0 && this.cost < limit) {
-      const stretch = this.#regions.stretches[0];
-      this.#handOut(stretch, stretch.at, stretch.at + stretch.count, limit);
-    }
-  }
-
-  /** An element comes before the one at `index`, or at the end. */
-  beforeInsert(index: number): void {
-    this.#regions.inserted(index);
-  }
-
-  /** The elements [index, index + count) are removed. */
-  beforeRemove(index: number, count: number): void {
-    this.beforeChange(index, index + count);
-    this.#regions.removed(index, count);
-  }
-
-  /** What is left of the elements [from, to) is handed out. */
-  beforeChange(from: number, to: number): void {
-    // nothing is known of their size before some have been handed out
-    const ahead = Math.floor((AHEAD * (this.size - this.left)) / (this.cost + 1));
-    for (const stretch of this.#regions.stretches.slice()) {
-      const end = stretch.at + stretch.count;
-      let low = Math.max(from, stretch.at);
-      let high = Math.min(to, end);
-      if (low >= high) continue;
-      if (high === end) low = Math.max(stretch.at, Math.min(low, high - ahead));
-      else high = Math.min(end, Math.max(high, low + ahead));
-      this.#handOut(stretch, low, high, Infinity);
-    }
-  }
-
-  /** Elements [from, to) of a stretch, but no more when the value has cost so much. */
-  #handOut(stretch: Stretch, from: number, to: number, limit: number): void {
-    const { list } = this.store.reader.values;
-    const { element } = list;
-    list.open(this.address);
-    let at = from;
-    let more = list.seek(from);
-    while (at < to && this.cost < limit) {
-      invariant(more, 'a list has the elements that are to be handed out');
-      this.visitor?.element(this, stretch.first + at - stretch.at, element);
-      this.count(element.length);
-      at++;
-      more = list.next();
-    }
-    this.#regions.handedOut(stretch, from, at);
-  }
-}

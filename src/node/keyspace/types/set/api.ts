@@ -7,17 +7,17 @@ import type { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
 import type { SetValue } from '#node/data/hash/set.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import { ENCODING_LARGE, TYPE_SET } from '#node/keyspace/record.ts';
 import { setEncodingAfterAdd } from '#node/keyspace/encodings.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import { ENCODING_LARGE, TYPE_SET } from '#node/keyspace/record.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 export class Sets {
   /** Where the reading methods stand. */
   readonly member: ByteRange;
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #set: SetValue;
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     this.#store = store;
     this.#set = store.values.set;
     this.member = this.#set.member;

@@ -1,14 +1,23 @@
-/** Sets, as whatever goes over values of any type knows them. Changed by sets.ts. */
-import type { SetValue } from '#node/data/hash/set.ts';
-import type { Opening } from '#node/keyspace/transfer/open-value.ts';
+/** The declaration of the set type. */
+import { SetValue } from '#node/data/hash/set.ts';
 import { ENCODING_LARGE, ENCODING_LISTPACK_SET } from '#node/keyspace/record.ts';
-import { CopiedTable } from '#node/keyspace/types/table-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
-import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+import { Sets } from './api.ts';
+import { SetBuilder } from './builder.ts';
+import { CopiedSet, SetRecorder } from './copy.ts';
+import { SET_EFFECTS, SetEffects } from './effects.ts';
+import { OpenSet } from './scan.ts';
 
-export const setType: CollectionDeclaration = {
+export const setType: CollectionDeclaration<Sets> = {
   isIndexed: false,
+  largestEncoding: ENCODING_LARGE,
+  rdbForm: 'set',
+  effects: SET_EFFECTS,
   extraWords: [],
+  createCollection: (arena, hashSeed) => new SetValue(arena, hashSeed),
+  createApi: (store) => new Sets(store),
+  createEffectHandler: (_store, api) => new SetEffects(api),
+  createBuilder: (store) => new SetBuilder(store),
 
   encodingName(encoding) {
     if (encoding === ENCODING_LARGE) return 'hashtable';
@@ -20,32 +29,18 @@ export const setType: CollectionDeclaration = {
     for (let more = set.first(); more; more = set.next()) taker.addMember(set.member);
   },
 
-  read: (source, _index, taker) => taker.addMember(source.first()),
+  read: (source, _index, sink) => sink.addMember(source.first()),
+
+  digestInSteps(progress) {
+    return ({ values: { set } }) =>
+      progress.scan(set, () => {
+        progress.content.addMember(set.member);
+        progress.charge(set.member.length);
+      });
+  },
 
   open: (opening) => new OpenSet(opening),
-
-  copyParts(copying) {
-    const { set } = copying.store.reader.values;
-    return new CopiedTable(copying, set, () => copying.elements.addMember(set.member));
-  },
+  createRecorder: (writer) => new SetRecorder(writer),
+  isCopiedInParts: ({ isLarge }) => isLarge,
+  copyParts: (copying) => new CopiedSet(copying),
 };
-
-class OpenSet extends MarkedTable {
-  readonly #set: SetValue;
-
-  constructor(opening: Opening) {
-    const { set } = opening.store.reader.values;
-    super(opening, set);
-    this.#set = set;
-  }
-
-  protected override pass(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#set.passMember(bytes, start, end);
-  }
-
-  protected override handOut(): void {
-    const { member } = this.#set;
-    this.visitor?.member(this, member);
-    this.count(member.length);
-  }
-}

@@ -8,15 +8,15 @@ import type { Prng } from '#base/prng.ts';
 import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
 import { ENCODING_LARGE, TYPE_SORTED_SET } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 
 export class SortedSets {
   /** Where the reading methods stand. */
   readonly member: ByteRange;
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #set: SortedSet;
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     this.#store = store;
     this.#set = store.values.sortedSet;
     this.member = this.#set.member;

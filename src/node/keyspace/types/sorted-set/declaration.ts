@@ -1,14 +1,23 @@
-/** Sorted sets, as whatever goes over values of any type knows them. Changed by sorted-sets.ts. */
-import { invariant } from '#base/invariant.ts';
-import type { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
-import { MarkedValue, type Opening } from '#node/keyspace/transfer/open-value.ts';
+/** The declaration of the sorted set type. */
+import { SortedSet } from '#node/data/sorted-set/sorted-set.ts';
 import { ENCODING_LARGE } from '#node/keyspace/record.ts';
-import { CopiedTable } from '#node/keyspace/types/table-copy.ts';
 import type { CollectionDeclaration } from '#node/keyspace/types/declaration.ts';
+import { SortedSets } from './api.ts';
+import { SortedSetBuilder } from './builder.ts';
+import { CopiedSortedSet, SortedSetRecorder } from './copy.ts';
+import { SORTED_SET_EFFECTS, SortedSetEffects } from './effects.ts';
+import { OpenSortedSet } from './scan.ts';
 
-export const sortedSetType: CollectionDeclaration = {
+export const sortedSetType: CollectionDeclaration<SortedSets> = {
   isIndexed: false,
+  largestEncoding: ENCODING_LARGE,
+  rdbForm: 'zset',
+  effects: SORTED_SET_EFFECTS,
   extraWords: [],
+  createCollection: (arena, hashSeed) => new SortedSet(arena, hashSeed),
+  createApi: (store) => new SortedSets(store),
+  createEffectHandler: (_store, api) => new SortedSetEffects(api),
+  createBuilder: (store) => new SortedSetBuilder(store),
 
   encodingName: (encoding) => (encoding === ENCODING_LARGE ? 'skiplist' : 'listpack'),
 
@@ -19,56 +28,25 @@ export const sortedSetType: CollectionDeclaration = {
     }
   },
 
-  read(source, _index, taker) {
+  read(source, _index, sink) {
     const score = source.float64();
-    taker.addScored(score, source.first());
+    sink.addScored(score, source.first());
+  },
+
+  digestInSteps(progress) {
+    let rank = 0;
+    return ({ values: { sortedSet } }) => {
+      for (let more = sortedSet.seek(rank); more; more = sortedSet.next()) {
+        if (!progress.affords(sortedSet.member.length)) return null;
+        progress.content.addScored(sortedSet.score, sortedSet.member);
+        rank++;
+      }
+      return sortedSet.size;
+    };
   },
 
   open: (opening) => new OpenSortedSet(opening),
-
-  copyParts(copying) {
-    const { sortedSet: set } = copying.store.reader.values;
-    return new CopiedTable(copying, set, () => copying.elements.addScored(set.score, set.member));
-  },
+  createRecorder: (writer) => new SortedSetRecorder(writer),
+  isCopiedInParts: ({ isLarge }) => isLarge,
+  copyParts: (copying) => new CopiedSortedSet(copying),
 };
-
-/** Handed out in the order of ranks. */
-class OpenSortedSet extends MarkedValue {
-  readonly #set: SortedSet;
-  /** All of a lower rank have been handed out. */
-  #rank = 0;
-
-  constructor(opening: Opening) {
-    super(opening, opening.size);
-    this.#set = opening.store.reader.values.sortedSet;
-    this.#set.beginPass(opening.address);
-  }
-
-  override slice(budget: number): void {
-    const set = this.#set;
-    set.open(this.address);
-    const limit = this.cost + budget;
-    let more = set.seek(this.#rank);
-    while (more && this.left > 0 && this.cost < limit) {
-      if (set.passHere()) this.#handOut();
-      else this.cost++;
-      this.#rank++;
-      more = set.next();
-    }
-    invariant(more || this.left === 0, 'a pass over a sorted set comes to each member');
-  }
-
-  override beforeElement(bytes: Uint8Array, start: number, end: number): void {
-    this.#set.open(this.address);
-    const toHandOut = this.#set.passMember(bytes, start, end);
-    // if it goes, all after it have a lower rank
-    if (this.#rank > 0) this.#rank--;
-    if (toHandOut) this.#handOut();
-  }
-
-  #handOut(): void {
-    const { score, member } = this.#set;
-    this.visitor?.scored(this, score, member);
-    this.count(member.length);
-  }
-}

@@ -12,14 +12,14 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { lebBytes, writeLeb } from '#base/leb.ts';
-import type { Stream } from '#node/data/stream/stream.ts';
 import type { StreamEntries } from '#node/data/stream/entries.ts';
 import { HIGHEST, LOWEST, StreamId } from '#node/data/stream/id.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import { TYPE_STREAM } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
 import { writeContent } from '#node/data/stream/parts.ts';
-import { UNDO } from '#node/keyspace/effects/undo-log.ts';
+import type { Stream } from '#node/data/stream/stream.ts';
+import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
+import { TYPE_STREAM } from '#node/keyspace/record.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
+import { streamScanAt } from './scan.ts';
 
 /** Up to where a stream is trimmed. */
 export type TrimLimit =
@@ -45,7 +45,7 @@ export class Streams {
   readonly field: ByteRange;
   readonly value: ByteRange;
 
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #stream: Stream;
   readonly #entries: StreamEntries;
   /** The entry that was begun; or one that goes, while it is noted. */
@@ -54,7 +54,7 @@ export class Streams {
   readonly #last = new StreamId();
   readonly #deleted = new StreamId();
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     const { stream } = store.values;
     this.#store = store;
     this.#stream = stream;
@@ -185,7 +185,7 @@ export class Streams {
     const { limits } = store;
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
     stream.open(root);
-    if (store.large.any) store.large.streamAt(root)?.beforeEntry(id);
+    if (store.large.any) streamScanAt(store.large, root)?.beforeEntry(id);
     this.#entries.nodeEntries = limits.streamNodeMaxEntries;
     this.#entries.nodeBytes = limits.streamNodeMaxBytes;
     stream.put(id, content, start, end);
@@ -210,7 +210,7 @@ export class Streams {
     stream.open(root);
     if (!this.find(id)) return false;
     store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
-    if (store.large.any) store.large.streamAt(root)?.beforeEntry(id);
+    if (store.large.any) streamScanAt(store.large, root)?.beforeEntry(id);
     if (store.keeping) {
       this.#keepIds(key, keyStart, keyEnd);
       this.#keepEntry(key, keyStart, keyEnd);
@@ -257,7 +257,7 @@ export class Streams {
     const stream = this.#stream;
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
     stream.open(root);
-    if (store.large.any) store.large.streamAt(root)?.beforeFirst(count);
+    if (store.large.any) streamScanAt(store.large, root)?.beforeFirst(count);
     if (store.keeping) this.#keepFirst(key, keyStart, keyEnd, count);
     stream.removeFirst(count);
     if (!store.changed(root)) return;

@@ -2,14 +2,17 @@
  * Copies a large stream: its entries in the order of ids, and at last, in one go, its groups with what is pending
  * there, which change all the time.
  */
+import type { ByteRange } from '#base/byte-range.ts';
 import { viewOf } from '#base/copy.ts';
-import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
 import { LOWEST, StreamId } from '#node/data/stream/id.ts';
 import { StreamPartWriter } from '#node/data/stream/parts.ts';
-import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
-import { isStreamOp } from './applier.ts';
+import { STREAM_EFFECTS } from './effects.ts';
+import { recordPart } from './part-effects.ts';
 
 export class CopiedStream extends PartCopy {
   readonly #parts = new StreamPartWriter();
@@ -62,7 +65,7 @@ export class CopiedStream extends PartCopy {
       }
     }
     // new entries come after all others, and the rest is not copied yet
-    return isStreamOp(effect.op);
+    return effect.op in STREAM_EFFECTS;
   }
 
   #trim(effect: EffectReader): void {
@@ -73,5 +76,12 @@ export class CopiedStream extends PartCopy {
     this.#count -= count;
     recorder.begin(EFFECT.streamTrim, key, 0, key.length);
     recorder.integer(count);
+  }
+}
+
+export class StreamRecorder extends ElementRecorder {
+  override addPart(part: ByteRange): void {
+    const { bytes, start, end } = this.key;
+    recordPart(this.recorder, bytes, start, end, part);
   }
 }

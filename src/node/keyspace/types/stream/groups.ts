@@ -13,14 +13,14 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { ConsumerGroups } from '#node/data/stream/consumer-groups.ts';
+import { LOWEST, StreamId } from '#node/data/stream/id.ts';
 import { ANY_CONSUMER, type PendingEntries } from '#node/data/stream/pending-entries.ts';
 import type { Stream } from '#node/data/stream/stream.ts';
-import { LOWEST, StreamId } from '#node/data/stream/id.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
 import { TYPE_STREAM } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import { entriesReadAfter, lagOf } from './lag.ts';
-import { UNDO } from '#node/keyspace/effects/undo-log.ts';
+import { streamScanAt } from './scan.ts';
 
 const ID_BYTES = 16;
 /** When more pending entries go at once, their batch cannot be undone. */
@@ -35,7 +35,7 @@ export class StreamGroups {
   // Of the pending entry gone to.
   readonly pendingId: StreamId;
 
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #stream: Stream;
   readonly #groups: ConsumerGroups;
   readonly #pending: PendingEntries;
@@ -43,7 +43,7 @@ export class StreamGroups {
   #ofConsumer = ANY_CONSUMER;
   readonly #id = new StreamId();
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     const { stream } = store.values;
     this.#store = store;
     this.#stream = stream;
@@ -210,7 +210,7 @@ export class StreamGroups {
     const store = this.#store;
     const groups = this.#groups;
     const root = this.#begin(key, keyStart, keyEnd);
-    if (store.large.any) store.large.streamAt(root)?.beforeGroup(groups.name);
+    if (store.large.any) streamScanAt(store.large, root)?.beforeGroup(groups.name);
     if (store.keeping) this.#keepWhole(key, keyStart, keyEnd);
     // who waits for entries of this group is told
     if (store.changed(root)) this.#record(EFFECT.streamGroupDelete, key, keyStart, keyEnd);
@@ -266,7 +266,7 @@ export class StreamGroups {
     const count = groups.consumerPendingCount;
     const number = groups.consumerNumber;
     const root = this.#begin(key, keyStart, keyEnd);
-    const stream = store.large.streamAt(root);
+    const stream = streamScanAt(store.large, root);
     if (stream !== null && count > 0) {
       let more = pending.seek(LOWEST, number);
       for (; more; more = pending.next(number)) stream.beforePending(groups.name, pending.id);
@@ -314,7 +314,7 @@ export class StreamGroups {
     const groups = this.#groups;
     const { entries } = this.#stream;
     const root = this.#begin(key, keyStart, keyEnd);
-    const stream = store.large.streamAt(root);
+    const stream = streamScanAt(store.large, root);
     const id = this.#id;
     const { lastDeliveredId } = groups;
     id.copyFrom(lastDeliveredId);
@@ -364,7 +364,7 @@ export class StreamGroups {
     this.#id.copyFrom(id);
     const given = this.#id;
     const root = this.#begin(key, keyStart, keyEnd);
-    store.large.streamAt(root)?.beforePending(groups.name, given);
+    streamScanAt(store.large, root)?.beforePending(groups.name, given);
     const isNew = this.#give(key, keyStart, keyEnd, given, deliveredAtMs, deliveryCount);
     if (isNew && store.keeping) {
       this.#keep(EFFECT.streamAcknowledge, key, keyStart, keyEnd);
@@ -387,7 +387,7 @@ export class StreamGroups {
     this.#id.copyFrom(id);
     if (!this.#pending.find(this.#id)) return false;
     const root = this.#begin(key, keyStart, keyEnd);
-    store.large.streamAt(root)?.beforePending(groups.name, this.#id);
+    streamScanAt(store.large, root)?.beforePending(groups.name, this.#id);
     if (store.keeping) this.#keepGiven(key, keyStart, keyEnd);
     groups.removePending();
     if (!store.changedAside(root)) return true;

@@ -7,9 +7,9 @@
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import { CHUNK_BYTES } from '#node/data/arena-chunks.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
 import {
   ENCODING_SHIFT,
   EPOCH_MASK,
@@ -19,8 +19,8 @@ import {
   TYPE_MASK,
   TYPE_STRING,
 } from '#node/keyspace/record.ts';
-import type { Store } from '#node/keyspace/store.ts';
-import { UNDO } from '#node/keyspace/effects/undo-log.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
+import { beforeBytes } from './scan.ts';
 
 /** A longer value is not copied for an undo: its record is kept. */
 const MOST_COPIED_VALUE = 256;
@@ -28,9 +28,9 @@ const MOST_COPIED_VALUE = 256;
 const SPARE_BYTES = 16;
 
 export class Strings {
-  readonly #store: Store;
+  readonly #store: TypeStore;
 
-  constructor(store: Store) {
+  constructor(store: TypeStore) {
     this.#store = store;
   }
 
@@ -105,7 +105,7 @@ export class Strings {
       oldLength = this.#lengthOf(store.record);
       if (oldLength > end) length = oldLength;
       if (store.keeping) this.#keepPart(key, keyStart, keyEnd, offset, end, oldLength);
-      if (store.large.any) store.large.beforeBytes(store.record, offset, end);
+      if (store.large.any) beforeBytes(store.large, store.record, offset, end);
       this.#grow(key, keyStart, keyEnd, oldLength, length);
       store.setEncoding(STRING_RAW);
     }

@@ -1,6 +1,8 @@
 /** Copies a large string, whose copy has its length from the beginning: so what is written into it is passed on. */
-import type { EffectReader } from '#node/keyspace/effects/reader.ts';
+import type { ByteRange } from '#base/byte-range.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { EffectReader } from '#node/keyspace/effects/reader.ts';
 import { PartCopy } from '#node/keyspace/transfer/part-copy.ts';
 
 const PART_BYTES = 64 * 1024;
@@ -32,5 +34,17 @@ export class CopiedString extends PartCopy {
     recorder.begin(EFFECT.overwrite, key, 0, key.length);
     recorder.integer(from);
     recorder.view(view, start + from, start + to);
+  }
+}
+
+/** Records a whole string as one effect, which includes the expiry. */
+export class StringRecorder extends ElementRecorder {
+  override addString(value: ByteRange): void {
+    const { recorder, encoding, expiresAtMs } = this;
+    this.beginEffect(EFFECT.set);
+    recorder.uint8((encoding << 1) | (expiresAtMs === 0 ? 0 : 1));
+    if (expiresAtMs !== 0) recorder.float64(expiresAtMs);
+    this.writeBytes(value);
+    this.expiresAtMs = 0;
   }
 }

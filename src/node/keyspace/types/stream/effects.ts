@@ -1,37 +1,45 @@
-/** Applies the effects of streams, and the rows of the undo log that are about them (effects/applier.ts). */
-import { ByteReader } from '#base/bytes.ts';
+/** Checks and applies the effects and undo rows of streams. */
+import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { unreachable } from '#base/invariant.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import type { Store } from '#node/keyspace/store.ts';
-import type { StreamGroups } from './groups.ts';
+import { EFFECT, UNDO } from '#node/keyspace/effects/effects.ts';
+import {
+  type EffectHandler,
+  type EffectKinds,
+  readsFinite,
+  unknownOp,
+} from '#node/keyspace/types/effect-handler.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import type { Streams } from './api.ts';
-import { UNDO } from '#node/keyspace/effects/undo-log.ts';
+import type { StreamGroups } from './groups.ts';
 
-type StreamEffect = (typeof EFFECT)[Extract<keyof typeof EFFECT, `stream${string}`>];
-type StreamUndo = (typeof UNDO)[Extract<keyof typeof UNDO, `stream${string}`>];
-export type StreamOp = StreamEffect | StreamUndo;
-
-const OPS: ReadonlySet<number> = new Set(
-  [...Object.entries(EFFECT), ...Object.entries(UNDO)]
-    .filter(([name]) => name.startsWith('stream'))
-    .map(([, op]) => op),
-);
-
-export function isStreamOp(op: number): op is StreamOp {
-  return op >= EFFECT.streamAdd && OPS.has(op);
-}
+export const STREAM_EFFECTS: EffectKinds = {
+  [EFFECT.streamAdd]: 'creates',
+  [EFFECT.streamSetIds]: 'creates',
+  [EFFECT.streamGroup]: 'creates',
+  [EFFECT.streamTrim]: 'changes',
+  [EFFECT.streamDelete]: 'changes',
+  [EFFECT.streamGroupDelete]: 'changes',
+  [EFFECT.streamConsumer]: 'changes',
+  [EFFECT.streamConsumerDelete]: 'changes',
+  [EFFECT.streamDeliver]: 'changes',
+  [EFFECT.streamGive]: 'changes',
+  [EFFECT.streamAcknowledge]: 'changes',
+  [UNDO.streamUnadd]: 'undo',
+  [UNDO.streamPut]: 'undo',
+  [UNDO.streamUndeliver]: 'undo',
+};
 
 export interface StreamChangers {
   readonly streams: Streams;
   readonly groups: StreamGroups;
 }
 
+const ID_BYTES = 16;
 const NOTHING = new Uint8Array(0);
 
-export class StreamApplier {
-  readonly #store: Store;
+export class StreamEffects implements EffectHandler {
+  readonly #store: TypeStore;
   readonly #streams: Streams;
   readonly #groups: StreamGroups;
   #reader = new ByteReader(NOTHING);
@@ -41,17 +49,53 @@ export class StreamApplier {
   readonly #id = new StreamId();
   readonly #otherId = new StreamId();
 
-  constructor(store: Store, { streams, groups }: StreamChangers) {
+  constructor(store: TypeStore, { streams, groups }: StreamChangers) {
     this.#store = store;
     this.#streams = streams;
     this.#groups = groups;
+  }
+
+  fits(op: number, reader: ByteReader, record: number): boolean {
+    const { stream } = this.#store.values;
+    if (record !== 0) stream.open(this.#store.records.rootOf(record));
+    switch (op) {
+      case EFFECT.streamAdd: {
+        if (!this.#readsValidId(reader) || !isEntryContent(reader)) return false;
+        const isLast = record === 0 || this.#id.compare(stream.lastId) > 0;
+        return isLast || !stream.entries.find(this.#id);
+      }
+      case EFFECT.streamTrim: {
+        const count = reader.leb128();
+        return count > 0 && count <= stream.length;
+      }
+      case EFFECT.streamDelete:
+        return this.#readsValidId(reader);
+      case EFFECT.streamSetIds:
+        return this.#readsValidId(reader) && isCount(reader) && this.#readsValidId(reader);
+      case EFFECT.streamGroup:
+        reader.skipShortBlock();
+        return this.#readsValidId(reader) && readsFinite(reader);
+      case EFFECT.streamDeliver:
+        reader.skipShortBlock();
+        reader.skipShortBlock();
+        return readsFinite(reader) && readsFinite(reader);
+      case EFFECT.streamGive:
+        reader.skipShortBlock();
+        reader.skipShortBlock();
+        return this.#readsValidId(reader) && readsFinite(reader);
+      case EFFECT.streamAcknowledge:
+        reader.skipShortBlock();
+        return this.#readsValidId(reader);
+      default:
+        return true;
+    }
   }
 
   /**
    * Applies an effect to the key bytes[keyStart, keyEnd), which the reader has just passed. Returns false, and changes
    * nothing, if the stream lacks the entry, group or consumer that the effect names.
    */
-  apply(op: StreamOp, reader: ByteReader, keyStart: number, keyEnd: number): boolean {
+  apply(op: number, reader: ByteReader, keyStart: number, keyEnd: number): boolean {
     this.#reader = reader;
     const { bytes } = reader;
     const streams = this.#streams;
@@ -104,20 +148,7 @@ export class StreamApplier {
     groups.setId(bytes, keyStart, keyEnd, this.#id, entriesRead);
   }
 
-  #applyToGroup(
-    op: Exclude<
-      StreamOp,
-      | typeof EFFECT.streamAdd
-      | typeof EFFECT.streamTrim
-      | typeof EFFECT.streamDelete
-      | typeof EFFECT.streamSetIds
-      | typeof EFFECT.streamGroup
-      | typeof UNDO.streamUnadd
-      | typeof UNDO.streamPut
-    >,
-    keyStart: number,
-    keyEnd: number,
-  ): boolean {
+  #applyToGroup(op: number, keyStart: number, keyEnd: number): boolean {
     const reader = this.#reader;
     const { bytes } = reader;
     const groups = this.#groups;
@@ -167,8 +198,15 @@ export class StreamApplier {
         return true;
       }
       default:
-        return unreachable(op);
+        return unknownOp(op);
     }
+  }
+
+  #readsValidId(reader: ByteReader): boolean {
+    const start = reader.skipShortBlock();
+    if (reader.at - start !== ID_BYTES) return false;
+    this.#id.readFrom(viewOf(reader.bytes), start);
+    return true;
   }
 
   #readConsumer(): boolean {
@@ -184,5 +222,24 @@ export class StreamApplier {
   #readBytes(): void {
     this.#start = this.#reader.skipShortBlock();
     this.#end = this.#reader.at;
+  }
+}
+
+function isCount(reader: ByteReader): boolean {
+  const count = reader.float64();
+  return Number.isFinite(count) && count >= 0;
+}
+
+/** The next operand is a field count followed by exactly that many fields and values. */
+function isEntryContent(reader: ByteReader): boolean {
+  const length = reader.leb128();
+  const end = reader.at + length;
+  try {
+    let left = 2 * reader.leb128();
+    for (; left > 0 && reader.at < end; left--) reader.skipShortBlock();
+    return left === 0 && reader.at === end;
+  } catch (error) {
+    if (error instanceof TruncatedError) return false;
+    throw error;
   }
 }

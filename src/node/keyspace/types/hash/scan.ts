@@ -1,0 +1,24 @@
+/** The point-in-time scan of a large hash. */
+import type { Hash } from '#node/data/hash/hash.ts';
+import type { Opening } from '#node/keyspace/transfer/open-value.ts';
+import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+
+export class OpenHash extends MarkedTable {
+  readonly #hash: Hash;
+
+  constructor(opening: Opening) {
+    const { hash } = opening.store.reader.values;
+    super(opening, hash);
+    this.#hash = hash;
+  }
+
+  protected override pass(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#hash.passField(bytes, start, end);
+  }
+
+  protected override handOut(): void {
+    const { field, value } = this.#hash;
+    this.visitor?.field(this, field, value);
+    this.count(field.length + value.length);
+  }
+}

@@ -1,0 +1,95 @@
+/** The point-in-time scan of a large list. */
+import { invariant } from '#base/invariant.ts';
+import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
+import { ListRegions, type Stretch } from './regions.ts';
+
+/** With an element that is about to change go neighbours that cost this, which will probably change next. */
+const AHEAD = 64;
+
+/** Handed out by the stretches that are left of it. */
+export class OpenList extends OpenValue {
+  readonly #regions: ListRegions;
+
+  constructor(opening: Opening) {
+    super(opening, opening.size);
+    this.#regions = new ListRegions(opening.size);
+  }
+
+  override slice(budget: number): void {
+    const limit = this.cost + budget;
+    while (this.left > 0 && this.cost < limit) {
+      const stretch = this.#regions.stretches[0];
+      this.#handOut(stretch, stretch.at, stretch.at + stretch.count, limit);
+    }
+  }
+
+  /** An element comes before the one at `index`, or at the end. */
+  beforeInsert(index: number): void {
+    this.#regions.inserted(index);
+  }
+
+  /** The elements [index, index + count) are removed. */
+  beforeRemove(index: number, count: number): void {
+    this.beforeChange(index, index + count);
+    this.#regions.removed(index, count);
+  }
+
+  /** What is left of the elements [from, to) is handed out. */
+  beforeChange(from: number, to: number): void {
+    // nothing is known of their size before some have been handed out
+    const ahead = Math.floor((AHEAD * (this.size - this.left)) / (this.cost + 1));
+    for (const stretch of this.#regions.stretches.slice()) {
+      const end = stretch.at + stretch.count;
+      let low = Math.max(from, stretch.at);
+      let high = Math.min(to, end);
+      if (low >= high) continue;
+      if (high === end) low = Math.max(stretch.at, Math.min(low, high - ahead));
+      else high = Math.min(end, Math.max(high, low + ahead));
+      this.#handOut(stretch, low, high, Infinity);
+    }
+  }
+
+  /** Elements [from, to) of a stretch, but no more when the value has cost so much. */
+  #handOut(stretch: Stretch, from: number, to: number, limit: number): void {
+    const { list } = this.store.reader.values;
+    const { element } = list;
+    list.open(this.address);
+    let at = from;
+    let more = list.seek(from);
+    while (at < to && this.cost < limit) {
+      invariant(more, 'a list has the elements that are to be handed out');
+      this.visitor?.element(this, stretch.first + at - stretch.at, element);
+      this.count(element.length);
+      at++;
+      more = list.next();
+    }
+    this.#regions.handedOut(stretch, from, at);
+  }
+}
+
+/** Notifies the scan that an element will be inserted before the one at `index`, or at the end. */
+export function beforeInsert(large: ScannedValues, root: number, index: number): void {
+  const list = large.at(root);
+  if (list instanceof OpenList) list.beforeInsert(index);
+}
+
+/** Notifies the scan that the elements [from, to) will change. */
+export function beforeChange(large: ScannedValues, root: number, from: number, to: number): void {
+  const list = large.at(root);
+  if (!(list instanceof OpenList)) return;
+  list.beforeChange(from, to);
+  large.closeIfDone(list);
+}
+
+/** Notifies the scan that the elements [index, index + count) will be removed. */
+export function beforeRemove(
+  large: ScannedValues,
+  root: number,
+  index: number,
+  count: number,
+): void {
+  const list = large.at(root);
+  if (!(list instanceof OpenList)) return;
+  list.beforeRemove(index, count);
+  large.closeIfDone(list);
+}

@@ -1,0 +1,24 @@
+/** The point-in-time scan of a large set. */
+import type { SetValue } from '#node/data/hash/set.ts';
+import type { Opening } from '#node/keyspace/transfer/open-value.ts';
+import { MarkedTable } from '#node/keyspace/types/table-scan.ts';
+
+export class OpenSet extends MarkedTable {
+  readonly #set: SetValue;
+
+  constructor(opening: Opening) {
+    const { set } = opening.store.reader.values;
+    super(opening, set);
+    this.#set = set;
+  }
+
+  protected override pass(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#set.passMember(bytes, start, end);
+  }
+
+  protected override handOut(): void {
+    const { member } = this.#set;
+    this.visitor?.member(this, member);
+    this.count(member.length);
+  }
+}

@@ -1,0 +1,24 @@
+/** Copies sorted sets as effects. */
+import type { ByteRange } from '#base/byte-range.ts';
+import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { ElementRecorder } from '#node/keyspace/effects/element-recorder.ts';
+import type { Copying } from '#node/keyspace/transfer/part-copy.ts';
+import { CopiedTable, type ElementOffsets } from '#node/keyspace/types/table-copy.ts';
+
+const SCORE_BYTES = 8;
+const OFFSETS: ElementOffsets = { [EFFECT.sortedSetAdd]: SCORE_BYTES, [EFFECT.sortedSetRemove]: 0 };
+
+export class CopiedSortedSet extends CopiedTable {
+  constructor(copying: Copying) {
+    const { sortedSet: set } = copying.store.reader.values;
+    super(copying, set, OFFSETS, () => copying.elements.addScored(set.score, set.member));
+  }
+}
+
+export class SortedSetRecorder extends ElementRecorder {
+  override addScored(score: number, member: ByteRange): void {
+    this.beginEffect(EFFECT.sortedSetAdd);
+    this.recorder.float64(score);
+    this.writeBytes(member);
+  }
+}

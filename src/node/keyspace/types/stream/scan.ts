@@ -1,0 +1,185 @@
+/** The point-in-time scan of a large stream. */
+import { ByteRange } from '#base/byte-range.ts';
+import { equalBytes } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
+import { invariant } from '#base/invariant.ts';
+import { HIGHEST, LOWEST, StreamId } from '#node/data/stream/id.ts';
+import { StreamPartWriter } from '#node/data/stream/parts.ts';
+import { ANY_CONSUMER } from '#node/data/stream/pending-entries.ts';
+import type { Stream } from '#node/data/stream/stream.ts';
+import { type Opening, OpenValue, type ScannedValues } from '#node/keyspace/transfer/open-value.ts';
+
+/** What is to be handed out of something that is in the order of ids: from one to another. */
+class Stretch {
+  readonly from = new StreamId();
+  readonly to = new StreamId();
+  isDone = false;
+  /** Ids between them that have come, or were handed out because they changed. */
+  readonly others = new Set<string>();
+
+  /** Is this id still to be handed out, if it is there? */
+  covers(id: StreamId): boolean {
+    if (this.isDone || id.compare(this.from) < 0 || id.compare(this.to) > 0) return false;
+    return this.others.size === 0 || !this.others.has(id.toString());
+  }
+
+  /** All up to this id have been handed out. */
+  handedOutTo(id: StreamId): void {
+    this.from.copyFrom(id);
+    if (!this.from.increment()) this.isDone = true;
+  }
+}
+
+interface OpenGroup {
+  readonly name: Uint8Array;
+  readonly pending: Stretch;
+}
+
+/**
+ * Handed out in the order of ids, the pending entries of each group before the entries. What is no entry is copied at
+ * first: it is little, and changes all the time.
+ */
+export class OpenStream extends OpenValue {
+  readonly #stream: Stream;
+  readonly #parts = new StreamPartWriter();
+  #head: Uint8Array[] = [];
+  readonly #groups: OpenGroup[] = [];
+  readonly #entries = new Stretch();
+  readonly #range = new ByteRange();
+
+  constructor(opening: Opening) {
+    super(opening, opening.size);
+    const stream = opening.store.reader.values.stream;
+    this.#stream = stream;
+    const { groups, entries } = stream;
+    stream.open(this.address);
+    this.#parts.giveHead(stream, ({ bytes, start, end }) => {
+      this.#head.push(bytes.slice(start, end));
+    });
+    for (let more = groups.goTo(0); more; more = groups.next()) {
+      if (groups.pendingCount === 0) continue;
+      const { bytes, start, end } = groups.name;
+      const pending = new Stretch();
+      groups.pending.seekLast();
+      pending.to.copyFrom(groups.pending.id);
+      this.#groups.push({ name: bytes.slice(start, end), pending });
+    }
+    this.#entries.isDone = !entries.seekBack(HIGHEST);
+    this.#entries.to.copyFrom(entries.id);
+  }
+
+  override slice(budget: number): void {
+    const limit = this.cost + budget;
+    this.#giveHead();
+    this.#stream.open(this.address);
+    for (const group of this.#groups) if (this.cost < limit) this.#slicePending(group, limit);
+    if (this.cost < limit) this.#sliceEntries(limit);
+    const isThrough = this.#entries.isDone && this.#groups.every(({ pending }) => pending.isDone);
+    invariant(!isThrough || this.left === 0, 'each part of a stream is handed out once');
+  }
+
+  /** The entry of this id goes, or comes. */
+  beforeEntry(id: StreamId): void {
+    const stretch = this.#entries;
+    if (!stretch.covers(id)) return;
+    this.#giveHead();
+    const { entries } = this.#stream;
+    this.#stream.open(this.address);
+    if (entries.find(id)) this.#give(this.#parts.entry(this.#stream));
+    stretch.others.add(id.toString());
+  }
+
+  /** The first `count` entries go. */
+  beforeFirst(count: number): void {
+    const stretch = this.#entries;
+    const { entries } = this.#stream;
+    this.#giveHead();
+    this.#stream.open(this.address);
+    let more = entries.seek(LOWEST);
+    for (let i = 0; i < count && more; i++) {
+      if (stretch.covers(entries.id)) {
+        this.#give(this.#parts.entry(this.#stream));
+        stretch.handedOutTo(entries.id);
+      }
+      more = entries.next();
+    }
+  }
+
+  /** The pending entry of this id, in the group of this name, changes, comes or goes. */
+  beforePending(name: ByteRange, id: StreamId): void {
+    const group = this.#groupOf(name);
+    if (group === undefined || !group.pending.covers(id)) return;
+    this.#giveHead();
+    const { groups } = this.#stream;
+    this.#stream.open(this.address);
+    groups.find(group.name, 0, group.name.length);
+    if (groups.pending.find(id)) this.#give(this.#parts.pending(this.#stream));
+    group.pending.others.add(id.toString());
+  }
+
+  /** The group of this name goes. */
+  beforeGroup(name: ByteRange): void {
+    const group = this.#groupOf(name);
+    if (group === undefined) return;
+    this.#giveHead();
+    this.#stream.open(this.address);
+    this.#slicePending(group, Infinity);
+  }
+
+  #groupOf({ bytes, start, end }: ByteRange): OpenGroup | undefined {
+    return this.#groups.find(({ name }) => equalBytes(name, 0, name.length, bytes, start, end));
+  }
+
+  #slicePending({ name, pending: stretch }: OpenGroup, limit: number): void {
+    if (stretch.isDone) return;
+    const { groups } = this.#stream;
+    const { pending } = groups;
+    const isThere = groups.find(name, 0, name.length);
+    let more = isThere && pending.seek(stretch.from, ANY_CONSUMER);
+    while (more && pending.id.compare(stretch.to) <= 0) {
+      if (this.cost >= limit) return;
+      if (stretch.covers(pending.id)) this.#give(this.#parts.pending(this.#stream));
+      else this.cost++;
+      stretch.handedOutTo(pending.id);
+      more = pending.next(ANY_CONSUMER);
+    }
+    stretch.isDone = true;
+  }
+
+  #sliceEntries(limit: number): void {
+    const stretch = this.#entries;
+    if (stretch.isDone) return;
+    const { entries } = this.#stream;
+    let more = entries.seek(stretch.from);
+    while (more && entries.id.compare(stretch.to) <= 0) {
+      if (this.cost >= limit) return;
+      if (stretch.covers(entries.id)) this.#give(this.#parts.entry(this.#stream));
+      else this.cost++;
+      stretch.handedOutTo(entries.id);
+      more = entries.next();
+    }
+    stretch.isDone = true;
+  }
+
+  #giveHead(): void {
+    const head = this.#head;
+    if (head.length === 0) return;
+    this.#head = [];
+    for (const bytes of head) {
+      this.#range.set(bytes, viewOf(bytes), 0, bytes.length);
+      this.#give(this.#range);
+    }
+  }
+
+  #give(part: ByteRange): void {
+    this.visitor?.part(this, part);
+    this.count(part.length);
+  }
+}
+
+/** Returns the scan of the stream at this root, or null if the stream is not being emitted. */
+export function streamScanAt(large: ScannedValues, root: number): OpenStream | null {
+  if (!large.any) return null;
+  const value = large.at(root);
+  return value instanceof OpenStream ? value : null;
+}

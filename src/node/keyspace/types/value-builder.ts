@@ -1,0 +1,62 @@
+/**
+ * Adds elements to a collection without recording effects or undo rows, for the snapshot loader and for RESTORE.
+ * A type overrides the method of its element form. The methods return false for a duplicate or malformed element.
+ */
+import type { ByteRange } from '#base/byte-range.ts';
+import { invariant } from '#base/invariant.ts';
+import type { TypeStore } from './type-store.ts';
+
+const WRONG_FORM = 'a value is built from the element form of its type';
+
+export abstract class ValueBuilder {
+  /** Current root of the collection. */
+  root = 0;
+  /** The encoding that Redis would use for the collection, given the elements added since {@link open}. */
+  encoding = 0;
+  /** Number of elements added since {@link open}. */
+  added = 0;
+  protected readonly store: TypeStore;
+
+  constructor(store: TypeStore) {
+    this.store = store;
+  }
+
+  /** Starts or continues a collection. */
+  open(root: number, encoding: number): void {
+    this.root = root;
+    this.encoding = encoding;
+    this.added = 0;
+  }
+
+  /** Updates the collection's record, which is in the index, for the elements added since {@link open}. */
+  close(record: number): void {
+    this.store.records.setRootOf(record, this.root);
+  }
+
+  addField(_field: ByteRange, _value: ByteRange): boolean {
+    invariant(false, WRONG_FORM);
+  }
+
+  addMember(_member: ByteRange): boolean {
+    invariant(false, WRONG_FORM);
+  }
+
+  addScored(_score: number, _member: ByteRange): boolean {
+    invariant(false, WRONG_FORM);
+  }
+
+  /** Appends an element. */
+  addElement(_element: ByteRange): void {
+    invariant(false, WRONG_FORM);
+  }
+
+  addPart(_part: ByteRange): boolean {
+    invariant(false, WRONG_FORM);
+  }
+
+  /** Counts an element whose addition left the collection at `root`. */
+  protected count(root: number): void {
+    this.root = root;
+    this.added++;
+  }
+}
