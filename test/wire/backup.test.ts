@@ -1,4 +1,7 @@
-/** What carries backups out of a cluster of real processes: a snapshot that is asked for, read over the admin API. */
+/**
+ * Tests the admin API that backups use, on real processes: request a checkpoint, then download the snapshot from each
+ * member.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
@@ -25,7 +28,7 @@ async function fileThatCovers(member: NodeClient, index: number): Promise<number
   }
 }
 
-test('each member has a file with all that was acknowledged before it was asked for', async () => {
+test('each member creates a snapshot with all writes that were acknowledged before the checkpoint request', async () => {
   const [{ host, port }] = cluster.endpoints;
   const client = new Redis({ host, port });
   const value = 'x'.repeat(100_000);

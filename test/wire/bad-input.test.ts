@@ -1,6 +1,6 @@
 /**
- * What clients may send wrong, over real sockets to a real node: each gets its clear error, nothing is lost,
- * and the next client is served as if nothing had happened.
+ * Sends invalid requests to a real node over real sockets. Each request gets a specific error, no data is lost, and the
+ * next client is served normally.
  */
 import { connect as plainConnect } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
@@ -39,7 +39,7 @@ metadata: {name: secret}
 stringData: {password: ${PASSWORD}}
 `;
 
-/** A raw connection: what is sent, and what came back as text. */
+/** A raw connection that sends text and records all text that it receives. */
 class Raw {
   readonly #socket: TLSSocket;
   received = '';
@@ -64,7 +64,7 @@ class Raw {
     this.#socket.write(text, 'latin1');
   }
 
-  /** Resolves when `done()`; rejects, with what was received, after ten seconds. */
+  /** Resolves when `done()` is true. After ten seconds, rejects with the text received so far. */
   until(done: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(new Error(`received ${this.received}`)), 10_000);
@@ -77,7 +77,7 @@ class Raw {
     });
   }
 
-  /** The next reply line to `text`. */
+  /** Sends `text` and returns the next reply line. */
   async ask(text: string): Promise<string> {
     const from = this.received.length;
     this.send(text);
@@ -123,7 +123,7 @@ test.each([
   ['*1\r\n$-5\r\n', 'ERR Protocol error: invalid bulk length'],
   ['*2\r\n$3\r\nGET\r\n$629145600\r\n', 'ERR Protocol error: invalid bulk length'],
   ['SET "unbalanced\r\n', 'ERR Protocol error: unbalanced quotes in request'],
-])('malformed RESP %j is answered with %s, and the connection closed', async (bytes, error) => {
+])('malformed RESP %j gets the error %s, and the connection is closed', async (bytes, error) => {
   const raw = await login();
   const from = raw.received.length;
   raw.send(bytes);
@@ -138,7 +138,7 @@ test('before AUTH large requests are refused by their announced size', async () 
   expect(raw.received).toBe('-ERR Protocol error: unauthenticated bulk length\r\n');
 });
 
-test('a half-sent command held open disturbs nobody, and is run when the rest comes', async () => {
+test('a partly sent command does not block other clients, and runs when the rest arrives', async () => {
   const half = await login();
   half.send('*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$5\r\nva');
   const other = await login();
@@ -155,7 +155,7 @@ test('a wrong password and an unknown user get the same error', async () => {
   expect(await raw.ask('GET k\r\n')).toBe('-NOAUTH Authentication required.');
 });
 
-test('what a user may not do names the command or the key', async () => {
+test('a NOPERM error states whether the command or the key was denied', async () => {
   const raw = await login('reader');
   expect(await raw.ask('SET public:a 1\r\n')).toMatch(/^-NOPERM .*'set' command/);
   expect(await raw.ask('GET private\r\n')).toMatch(/^-NOPERM .* key$/);
@@ -172,7 +172,7 @@ test('unknown commands, wrong arity and wrong types do not close the connection'
   expect(await raw.ask('PING\r\n')).toBe('+PONG');
 });
 
-test('noise instead of a TLS handshake is dropped, and the next client is served', async () => {
+test('plaintext instead of a TLS handshake closes the connection, and the next client is served', async () => {
   const [{ host, port }] = cluster.endpoints;
   await new Promise<void>((resolve) => {
     const socket = plainConnect({ host, port }, () => socket.write('PING\r\n'.repeat(100)));

@@ -1,4 +1,4 @@
-/** BullMQ: jobs of every kind, while the primary that has the queue fails. */
+/** Runs BullMQ jobs of several kinds while the primary that stores the queue is killed. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Job, type JobsOptions, Queue, QueueEvents, Worker } from 'bullmq';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,13 +7,13 @@ import { killPrimaryOf, PATIENT, threeShards } from './programs.ts';
 
 const shop = threeShards();
 const JOBS = 250;
-/** The primary fails when so many were added. */
+/** The primary is killed after this many jobs were added. */
 const FAILS_AT = 100;
-/** So many are added at a time, and so many before the first of them must be done. */
+/** The number of concurrent producers. `MOST_OPEN` limits the jobs that are added but not finished. */
 const PRODUCERS = 10;
 const MOST_OPEN = 50;
 
-/** The jobs are of each kind in turn. */
+/** The jobs cycle through these kinds. */
 const KINDS: readonly { readonly name: string; readonly options: JobsOptions }[] = [
   { name: 'plain', options: {} },
   { name: 'urgent', options: { priority: 1 } },
@@ -22,11 +22,11 @@ const KINDS: readonly { readonly name: string; readonly options: JobsOptions }[]
   { name: 'always fails', options: { attempts: 2 } },
 ];
 
-/** What the workers have done. */
+/** Runs workers and records their progress. */
 class Work {
-  /** By job: how often it was begun. */
+  /** The number of times each job was started, by job ID. */
   readonly begun = new Map<string, number>();
-  /** Those of which a worker knows that they will not be tried again. */
+  /** The jobs that a worker saw complete, or fail with no attempts left. */
   readonly ended = new Set<string>();
   readonly beganAfterEnd: string[] = [];
   readonly beganEarly: string[] = [];
@@ -35,7 +35,7 @@ class Work {
     const worker = new Worker('orders', this.#run, {
       ...connection(),
       concurrency: 10,
-      // what a worker was given by a reply that got lost is given to another after that time
+      // If the reply that assigns a job is lost, another worker gets the job after this time.
       lockDuration: 5000,
       stalledInterval: 1000,
       maxStalledCount: 10,
@@ -46,7 +46,7 @@ class Work {
     worker.on('failed', (job) => {
       if (job?.finishedOn !== undefined) this.ended.add(job.id ?? '');
     });
-    // by force: its library may wait for a connection that ended long ago
+    // Force the close, because BullMQ may otherwise wait for a connection that has already ended.
     onTestFinished(() => worker.close(true));
   }
 
@@ -61,12 +61,14 @@ class Work {
   };
 }
 
-/** Of all that BullMQ opens: keys with one hash tag, as its manual has it for clusters. */
+/**
+ * Returns the options for every BullMQ object. All keys share one hash tag, as BullMQ's manual recommends for clusters.
+ */
 function connection(): { connection: ReturnType<typeof openIoredis>; prefix: string } {
   return { connection: openIoredis(shop, PATIENT), prefix: '{shop}' };
 }
 
-test('BullMQ: every job is done, and none again once it was, though the primary fails', {
+test('BullMQ: every job finishes, and no finished job runs again, despite a failover', {
   timeout: 240_000,
 }, async () => {
   const queue = new Queue('orders', connection());
@@ -111,7 +113,7 @@ test('BullMQ: every job is done, and none again once it was, though the primary 
   expect(failed.filter(({ name }) => name !== 'always fails')).toEqual([]);
   expect(work.beganAfterEnd).toEqual([]);
   expect(work.beganEarly).toEqual([]);
-  // a job is begun once for each attempt, and once more when its worker did not answer for it
+  // A job starts once for each attempt, and once more each time it stalls.
   const all = [...completed, ...failed];
   const tooOften = all.filter(
     ({ id = '', attemptsMade, stalledCounter }) =>

@@ -1,6 +1,6 @@
 /**
- * Client-side caches of both client libraries: none shows a value that was overwritten more than a moment ago, through
- * a hand-over and the loss of a primary.
+ * Tests client-side caching with node-redis and ioredis. No cache may return a value that was overwritten more than 100
+ * ms ago, even during a switchover or a failover.
  */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,13 +9,13 @@ import { shardOf, threeShards } from './programs.ts';
 
 const cluster = threeShards();
 const KEY = 'price';
-/** How long after the reply to a write its old value may still be shown. */
+/** How long a cache may still return the old value after a write is acknowledged. */
 const MOMENT_MS = 100;
 const WRITES_BETWEEN = 100;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** The numbers that were written, each with when its reply came. */
+/** Records when the write of each number was acknowledged. */
 class Written {
   readonly #times: number[] = [0];
 
@@ -27,13 +27,13 @@ class Written {
     this.#times.push(performance.now());
   }
 
-  /** The newest number whose reply came a moment before `now`. */
+  /** Returns the newest number that was acknowledged at least `MOMENT_MS` before `now`. */
   oldestAllowed(now: number): number {
     return this.#times.findLastIndex((time) => time <= now - MOMENT_MS);
   }
 }
 
-/** What was read through a cache, and whether it was in time. */
+/** Reads through a cache and records stale values. */
 class Reader {
   readonly late: string[] = [];
   reads = 0;
@@ -46,7 +46,7 @@ class Reader {
   ): Promise<void> {
     while (!isOver()) {
       const before = performance.now();
-      // while there is no primary nothing can be read
+      // Reads fail while the shard has no primary.
       const value = await read().catch(() => undefined);
       if (value !== undefined) {
         this.reads++;
@@ -58,13 +58,16 @@ class Reader {
   }
 }
 
-/** A cache by hand: each connection to a member has one of its own, which ends with it. */
+/**
+ * Implements a client-side cache over ioredis. Each member connection has its own cache, which is cleared when the
+ * connection closes.
+ */
 function cachedByHand(reader: Reader): () => Promise<string | null> {
   const connections = cluster
     .members()
     .filter(({ shard, ports }) => shard === shardOf(KEY) && ports.client > 0)
     .map(({ ports }) => {
-      // with RESP3 the library keeps what it is told to itself
+      // Use RESP2, because ioredis does not expose RESP3 invalidation pushes.
       const options = {
         ...accessTo(cluster),
         host: '127.0.0.1',
@@ -102,7 +105,7 @@ function cachedByHand(reader: Reader): () => Promise<string | null> {
     }
     try {
       if (!isTracking()) await track();
-      // what is outdated before the reply comes is not kept
+      // The placeholder prevents caching a value that is invalidated before its reply arrives.
       cache.set(KEY, null);
       const value = await client.get(KEY);
       if (cache.has(KEY)) cache.set(KEY, value);
@@ -115,7 +118,9 @@ function cachedByHand(reader: Reader): () => Promise<string | null> {
   };
 }
 
-test('no cache shows an old value for longer than a moment', { timeout: 240_000 }, async () => {
+test('no client-side cache returns a stale value for longer than 100 ms', {
+  timeout: 240_000,
+}, async () => {
   const writer = openIoredis(cluster);
   const nodeRedis = await openNodeRedis(cluster, { clientSideCache: { ttl: 0, maxEntries: 0 } });
 
@@ -123,7 +128,7 @@ test('no cache shows an old value for longer than a moment', { timeout: 240_000 
   let over = false;
   const isOver = (): boolean => over;
   const [library, byHand] = [new Reader(), new Reader()];
-  // the library counts from 0 whenever it asks for the members anew
+  // node-redis resets this counter whenever it rediscovers the cluster topology.
   const hits = (): number => nodeRedis.clientSideCache?.stats().hitCount ?? 0;
   const readers = Promise.all([
     library.run(written, isOver, async () => {

@@ -1,6 +1,6 @@
 /**
- * Clients of a whole cluster by both libraries, for the test that opens them. They go on through failovers; what goes
- * wrong is told to the requests alone.
+ * Opens ioredis and node-redis cluster clients that are closed when the current test ends. The clients reconnect after
+ * a failover, and errors are reported only to the affected requests.
  */
 import { Cluster, type ClusterOptions } from 'ioredis';
 import { createCluster, type RedisClusterOptions, type RedisClusterType } from 'redis';
@@ -13,7 +13,7 @@ function loginAt({ users }: LocalCluster): Partial<typeof APP> {
   return users.some(({ name }) => name === APP.username) ? APP : {};
 }
 
-/** User and TLS, as options of ioredis. */
+/** Returns the ioredis options for authentication and TLS. */
 export function accessTo(cluster: LocalCluster) {
   const { ca } = cluster;
   return { ...loginAt(cluster), ...(ca === null ? {} : { tls: { ca } }) };

@@ -1,4 +1,4 @@
-/** A cluster of real processes on this machine for the tests of one file. */
+/** Starts a local cluster of real processes for the tests of one file. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,10 +8,10 @@ import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 
-/** The user that programs are in a cluster that has users. */
+/** The user that test applications log in as, if the cluster has users. */
 export const APP = { username: 'app', password: 'app-password-0123456789' };
 
-/** The cluster of these manifests. It starts before the first test, and is gone after the last. */
+/** Returns the cluster that the manifests define. It starts before the first test and is deleted after the last. */
 export function clusterForTests(
   manifests: string,
   nodeOptions: Partial<Options> = {},

@@ -1,4 +1,4 @@
-/** Dramatiq: orders are taken and shipped, while the primary that has the queue fails. */
+/** Runs Dramatiq producers and workers while the primary that stores the queue is killed. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,15 +7,15 @@ import { killPrimaryOf, threeShards } from './programs.ts';
 import { PythonProgram } from './python.ts';
 
 const shop = threeShards();
-/** Orders that are taken before the primary fails, and after that. */
+/** The number of orders that are enqueued before the primary is killed, and again afterward. */
 const ORDERS = 150;
 const PROCESSES = 2;
 const THREADS = 4;
-/** Who may have asked for something when the primary failed: producers, and the threads of workers. */
+/** The maximum number of requests in flight when the primary is killed: one for each producer and worker thread. */
 const ASKING = 4 + PROCESSES * (THREADS + 2);
 const PATIENCE = { timeout: 120_000 };
 
-test('Dramatiq: every order is shipped, though the primary fails', {
+test('Dramatiq: every order is shipped despite a failover', {
   timeout: 300_000,
 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-orders-'));
@@ -40,7 +40,7 @@ test('Dramatiq: every order is shipped, though the primary fails', {
   const before = taken.length;
   await expect.poll(() => taken.length, PATIENCE).toBeGreaterThan(before + ORDERS);
   await producer.finish();
-  // what a worker was sent by a reply that got lost is given to another when the worker has ended
+  // If the reply that assigns a message is lost, Dramatiq redelivers the message only after that worker has exited.
   await first.terminate();
   start(workers, 5000);
   const missing = (): string[] => {

@@ -1,4 +1,4 @@
-/** A cluster at its `maxmemory`, over a real socket: more is written at once than it may hold. */
+/** Tests eviction over a real socket by writing more than `maxmemory` in one pipeline. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterForTests } from './cluster.ts';
@@ -15,7 +15,7 @@ spec:
 `;
 const LIMIT = 16 * 1024 * 1024;
 const VALUE = 'v'.repeat(1000);
-/** Twice what fits. */
+/** Twice as many keys as fit. */
 const KEYS = Math.floor((2 * LIMIT) / VALUE.length);
 
 const cluster = clusterForTests(MANIFEST, { enableTestCommands: 'yes' });
@@ -29,7 +29,7 @@ beforeAll(async () => {
 
 afterAll(() => redis?.disconnect());
 
-/** Writes all keys in one pipeline; the errors. */
+/** Writes all keys in one pipeline and returns the error messages. */
 async function writeAll(prefix: string): Promise<string[]> {
   const pipeline = redis.pipeline();
   for (let i = 0; i < KEYS; i++) pipeline.set(`${prefix}${i}`, VALUE);
@@ -42,7 +42,7 @@ async function figure(name: string): Promise<number> {
   return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1]);
 }
 
-test('a cache takes all writes, keeps to its memory, and has what was written last', async () => {
+test('allkeys-lru accepts all writes, stays within maxmemory and keeps the newest key', async () => {
   expect(await writeAll('a')).toEqual([]);
   expect(await redis.get(`a${KEYS - 1}`)).toBe(VALUE);
   const evicted = await figure('evicted_keys');
@@ -51,14 +51,14 @@ test('a cache takes all writes, keeps to its memory, and has what was written la
   expect(evicted).toBeLessThan((KEYS * 2) / 3);
 });
 
-test('a limit that is lowered is reached without a write', async () => {
+test('lowering maxmemory evicts keys without another write', async () => {
   const before = await redis.dbsize();
   await redis.config('SET', 'maxmemory', LIMIT / 4);
   await expect.poll(() => redis.dbsize(), { timeout: 20_000 }).toBeLessThan(before / 3.5);
   expect(await redis.dbsize()).toBeGreaterThan(before / 5);
 });
 
-test('without eviction writes are refused, and nothing goes', async () => {
+test('with noeviction, writes are refused and no key is evicted', async () => {
   await redis.config('SET', 'maxmemory-policy', 'noeviction');
   const before = await redis.dbsize();
   const errors = await writeAll('b');

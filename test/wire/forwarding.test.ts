@@ -1,4 +1,7 @@
-/** A plain cluster: whichever member a client comes by, all that he does happens at the primary. */
+/**
+ * Tests connection forwarding in standalone mode: a client can connect to any data member, and its commands run on the
+ * primary.
+ */
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
 import { Redis } from 'ioredis';
@@ -60,7 +63,7 @@ function open(port: number, options: object = {}): Redis {
   return client;
 }
 
-/** Sends all in pieces of any size, as the network might, then says that this was all; returns all answers. */
+/** Sends `requests` to the replica in chunks of random size, half-closes the connection, and returns all replies. */
 async function converse(requests: string, random: Prng): Promise<string> {
   const socket: TLSSocket = connect({ host: '127.0.0.1', port: replicaPort, ca: shop.ca ?? '' });
   onTestFinished(() => void socket.destroy());
@@ -84,13 +87,13 @@ async function converse(requests: string, random: Prng): Promise<string> {
 
 const SEED = Date.now() % 1_000_000;
 
-test(`each command is answered once and in order, wherever it ran (seed ${SEED})`, async () => {
+test(`each command gets one reply, in order, whichever member runs it (seed ${SEED})`, async () => {
   const random = new Prng(SEED);
   for (let round = 0; round < 20; round++) {
     let requests = `AUTH admin ${PASSWORD}\r\n`;
     let expected = '+OK\r\n';
     let count = 0;
-    // the first INCR leads to the primary; what comes before it is answered here
+    // The first INCR forwards the connection to the primary. The replica answers the earlier commands itself.
     for (let left = random.below(30); left > 0; left--) {
       requests += `ECHO ${left}\r\n`;
       expected += `$${`${left}`.length}\r\n${left}\r\n`;
@@ -111,7 +114,7 @@ test(`each command is answered once and in order, wherever it ran (seed ${SEED})
   }
 });
 
-test('what a client has said of himself goes along', async () => {
+test('a forwarded connection keeps its name, user, protocol and flags', async () => {
   const client = open(replicaPort, { connectionName: 'till' });
   await client.client('NO-TOUCH', 'ON');
   const line = await client.client('INFO');
@@ -129,7 +132,7 @@ test('what a client has said of himself goes along', async () => {
   expect(await converse(silent, new Prng(1))).toBe('+OK\r\n+OK\r\n$1\r\n2\r\n');
 });
 
-test('a client has his rights, and no others; without a user he has none', async () => {
+test('a forwarded client has only the permissions of its user, and none before AUTH', async () => {
   const clerk = open(replicaPort, { username: 'clerk' });
   expect(await clerk.set('clerk:1', 'x')).toBe('OK');
   await expect(clerk.set('other', 'x')).rejects.toThrow('NOPERM');
@@ -139,7 +142,7 @@ test('a client has his rights, and no others; without a user he has none', async
   );
 });
 
-test('transactions, blocked commands, messages and CLIENT KILL work across members', async () => {
+test('transactions, blocking commands, Pub/Sub and CLIENT KILL work across members', async () => {
   const [here, there] = [open(replicaPort), open(primaryPort)];
   await here.watch('stock');
   await there.set('stock', '5');
@@ -169,7 +172,7 @@ test('transactions, blocked commands, messages and CLIENT KILL work across membe
   await gone;
 });
 
-test('reads of a READONLY connection stay where they are; its first write leads it on', async () => {
+test('a READONLY connection reads from the replica until its first write forwards it', async () => {
   const client = open(replicaPort, { readOnly: true });
   await open(primaryPort).set('seen', '1');
   await expect.poll(() => client.get('seen')).toBe('1');
@@ -179,7 +182,7 @@ test('reads of a READONLY connection stay where they are; its first write leads 
   expect(await client.info('replication')).toContain('role:master');
 });
 
-test('after a hand-over idle clients of the former primary go on, and those passed on to it come again', async () => {
+test('after a switchover, idle clients of the former primary stay connected and forwarded clients reconnect', async () => {
   const direct = open(primaryPort, { retryStrategy: () => null });
   const passedOn = open(replicaPort);
   const waiting = open(primaryPort);
@@ -187,7 +190,7 @@ test('after a hand-over idle clients of the former primary go on, and those pass
   passedOn.on('close', () => closed++);
   await direct.set('kept', '1');
   expect(await passedOn.incr('kept')).toBe(2);
-  // asked again by ioredis when its connection is closed
+  // ioredis resends this command when its connection is closed.
   const popped = waiting.blpop('jobs', 0);
   await shop.handOver('0001');
   expect(await direct.incr('kept')).toBe(3);

@@ -1,6 +1,7 @@
 /**
- * The pulse in a shard of three real processes: a primary that is busy for seconds stays primary, with whatever it is
- * busy; one that is busy for longer than `maxStallMs` is replaced, and answers nothing afterwards.
+ * Tests the heartbeat thread in a shard of three real processes. A primary whose command thread is busy for seconds
+ * stays primary, whatever the cause. A primary that is busy for longer than `maxStallMs` is replaced and does not
+ * answer its outstanding commands.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ spec:
   storage: {size: 8Gi}
 `;
 const STALL_SECONDS = 2;
-/** More than a peer link would queue, or a disk write within `diskStallMs`. */
+/** More than a peer link normally queues, and more than a disk may write within `diskStallMs`. */
 const LARGE_BYTES = 200 * 1024 * 1024;
 
 const cleanups: (() => unknown)[] = [];
@@ -51,7 +52,7 @@ async function startCluster(nodeOptions: Partial<Options>): Promise<LocalCluster
   return cluster;
 }
 
-/** How many others the pulse of a member is connected to. */
+/** Returns the number of peers that a member's heartbeat thread is connected to. */
 async function pulseLinks(metricsPort: number): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${metricsPort}/metrics`);
   return (await answer.text()).split(/^holdfast_pulse_link_up\{.*\} 1$/m).length - 1;
@@ -68,7 +69,7 @@ async function primaryOf(cluster: LocalCluster): Promise<LocalMember> {
   return found;
 }
 
-/** A client of one member that neither connects again nor tries again. */
+/** Connects to one member, without reconnects or retries. */
 function connectTo({ ports }: LocalMember): Redis {
   const redis = new Redis({
     host: '127.0.0.1',
@@ -82,7 +83,7 @@ function connectTo({ ports }: LocalMember): Redis {
   return redis;
 }
 
-test('a primary that stands still for two seconds stays primary, and answers afterwards', async () => {
+test('a primary that stalls for two seconds stays primary and replies afterward', async () => {
   const cluster = await startCluster({});
   const primary = await primaryOf(cluster);
   const { term } = await cluster.statusOf(primary.name);
@@ -100,7 +101,7 @@ test('a primary that stands still for two seconds stays primary, and answers aft
   }
 });
 
-test('a primary that stands still for longer than maxStallMs is replaced and answers nothing more', async () => {
+test('a primary that stalls for longer than maxStallMs is replaced, and its outstanding commands fail', async () => {
   const cluster = await startCluster({ maxStallMs: 500 });
   const stalled = await primaryOf(cluster);
   const others = cluster.members().filter(({ name }) => name !== stalled.name);
@@ -112,7 +113,7 @@ test('a primary that stands still for longer than maxStallMs is replaced and ans
   };
   let next: LocalMember | null = null;
   let answers: Promise<PromiseSettledResult<unknown>[]> = Promise.resolve([]);
-  // on a slow machine it may be back before anybody is elected: then it stands still for longer
+  // On a slow machine the stall may end before a new primary is elected. In that case, retry with a longer stall.
   for (let seconds = STALL_SECONDS; next === null; seconds *= 2) {
     const stall = { isOver: false };
     answers = Promise.allSettled([
@@ -132,7 +133,7 @@ test('a primary that stands still for longer than maxStallMs is replaced and ans
 });
 
 test('a value of 200 MiB is written without an election', async () => {
-  // on a machine that has much else to do it takes many times as long
+  // On a loaded machine the write takes many times longer than usual.
   const cluster = await startCluster({ maxStallMs: 30_000 });
   const primary = await primaryOf(cluster);
   const { term } = await cluster.statusOf(primary.name);

@@ -1,6 +1,6 @@
 /**
- * A new cluster of real processes that begins with the content of a backup: nobody serves before every member holds it,
- * and then nothing takes it away.
+ * Starts a new cluster of real processes from an initial snapshot. No member serves clients until every member has the
+ * snapshot, and the data then survives kills and the loss of a disk.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -77,7 +77,7 @@ async function expectContent(): Promise<void> {
   }
 }
 
-test('members begin with what they were brought, also after they lost everything else', async () => {
+test('members start from the uploaded initial snapshot, and the data survives kills and a lost disk', async () => {
   const started = cluster.start();
   while (cluster.members().length < 3) await sleep(20);
   const names = cluster.members().map(({ name }) => name);
@@ -87,7 +87,8 @@ test('members begin with what they were brought, also after they lost everything
   const { clusterId } = cluster;
   const seed = seedFor(clusterId, voters);
 
-  // what cannot be for this member is refused at once, and what is damaged when it comes
+  // A snapshot for other voters or another cluster is refused immediately. Corruption is detected when the damaged
+  // bytes arrive.
   const [first] = members;
   const refused = { code: 'BadSeed', status: 400 };
   await expect(first.putSeed(0, seedFor(clusterId, ['x']))).rejects.toMatchObject(refused);
@@ -103,7 +104,7 @@ test('members begin with what they were brought, also after they lost everything
   await expect(first.finishSeed(500_000)).rejects.toMatchObject(refused);
 
   const digests = new Set([await bring(members[0], seed), await bring(members[1], seed)]);
-  // a kill takes what is on its way, and nothing that is held
+  // A kill discards a partial upload but keeps a completed one.
   await members[2].putSeed(0, seed.subarray(0, 500_000));
   for (const name of names.slice(1)) cluster.kill(name, 'SIGKILL');
   const missing = members[2].putSeed(500_000, seed.subarray(500_000));
@@ -126,7 +127,8 @@ test('members begin with what they were brought, also after they lost everything
   await cluster.ready();
   await expectContent();
 
-  // a new disk has no seed: it gets a snapshot; a deletion that was not finished is one all the same
+  // A member with an empty disk has no initial snapshot, so it receives a regular snapshot from the leader. A partly
+  // deleted data folder counts as an empty disk.
   const lost = names[1];
   rmSync(join(directory, 'again', lost, 'data', 'identity.json'));
   const { memberId } = seen[1];

@@ -1,4 +1,4 @@
-/** Programs that keep others within limits: rate-limiter-flexible, limits (Python), and locks by redis-semaphore. */
+/** Tests rate limiters (rate-limiter-flexible and Python's `limits`) and locks (redis-semaphore) during a failover. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Cluster } from 'ioredis';
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
@@ -10,7 +10,7 @@ import { PythonProgram } from './python.ts';
 
 const shop = threeShards();
 
-test('rate-limiter-flexible: no more than the limit is let through, though the primary fails', {
+test('rate-limiter-flexible: the limit is not exceeded despite a failover', {
   timeout: 240_000,
 }, async () => {
   const POINTS = 600;
@@ -45,7 +45,7 @@ test('rate-limiter-flexible: no more than the limit is let through, though the p
   );
   expect(isKilled).toBe(true);
   expect(allowed).toBeLessThanOrEqual(POINTS);
-  // what was asked for when the primary failed may have been counted without an answer, once for each who asked
+  // Each caller's request in flight during the failover may have been counted without a reply.
   expect(allowed).toBeGreaterThanOrEqual(POINTS - ASKING * limiters.length - unanswered);
 });
 
@@ -54,7 +54,7 @@ test.each([
   ['moving-window', 'LIMITS:LIMITER/moving-window/600/1/day'],
   ['sliding-window-counter', '{LIMITER/sliding-window-counter/600/1/day}'],
 ])(
-  'limits, %s: no more than the limit is let through, though the primary fails',
+  'limits, %s: the limit is not exceeded despite a failover',
   {
     timeout: 240_000,
   },
@@ -73,16 +73,16 @@ test.each([
     await expect.poll(refusedSince, { timeout: 60_000 }).toBe(true);
     await program.finish();
     expect(allowed()).toBeLessThanOrEqual(POINTS);
-    // what was asked for when the primary failed may have been counted without an answer
+    // Requests in flight during the failover may have been counted without a reply.
     expect(allowed()).toBeGreaterThanOrEqual(POINTS - ASKING);
   },
 );
 
 const LOCK_TIMES = { lockTimeout: 30_000, acquireTimeout: 60_000 };
-/** Of keys in each of the three shards. */
+/** One hash tag for each of the three shards. */
 const TAGS = ['{a}', '{b}', '{c}'];
 
-/** Four workers count up `counter` under a lock; the primary of that key fails while one of them holds the lock. */
+/** Four workers increment `counter` under a lock. The key's primary is killed while one worker holds the lock. */
 async function countUnderLock(
   counter: string,
   lockOf: (client: Cluster) => Mutex | RedlockMutex,
@@ -98,7 +98,7 @@ async function countUnderLock(
     while (sections < SECTIONS) {
       await mutex.acquire();
       mostHolders = Math.max(mostHolders, ++holders);
-      // the others go on asking for the lock, which the next primary must know of
+      // The other workers keep trying to acquire the lock, so the next primary must have it.
       if (++sections === SECTIONS / 3) await killPrimaryOf(shop, counter);
       const count = Number(await client.get(counter));
       await client.set(counter, count + 1);
@@ -111,13 +111,13 @@ async function countUnderLock(
   expect(await clients[0].get(counter)).toBe(`${sections}`);
 }
 
-test('redis-semaphore: a lock is held by one at a time, though the primary fails', {
+test('redis-semaphore: a lock has one holder at a time despite a failover', {
   timeout: 240_000,
 }, async () => {
   await countUnderLock('{stock}', (client) => new Mutex(client, '{stock}lock', LOCK_TIMES));
 });
 
-test('Redlock with the cluster as its one server: held by one at a time, though the primary fails', {
+test('Redlock with the cluster as its only server: a lock has one holder at a time despite a failover', {
   timeout: 240_000,
 }, async () => {
   await countUnderLock(
@@ -126,7 +126,7 @@ test('Redlock with the cluster as its one server: held by one at a time, though 
   );
 });
 
-test('Redlock with each shard as a server: held by one at a time, though a primary fails', {
+test('Redlock with each shard as a server: a lock has one holder at a time despite a failover', {
   timeout: 240_000,
 }, async () => {
   expect(new Set(TAGS.map(shardOf)).size).toBe(3);

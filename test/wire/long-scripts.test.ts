@@ -1,4 +1,4 @@
-/** Endless scripts on real members in standalone mode: none costs the shard its primary. */
+/** Runs endless scripts on real members in standalone mode and checks that none causes a failover. */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { PAUSABLE_SCRIPTS, UNPAUSABLE_SCRIPTS } from '#node/session/testing/endless-scripts.ts';
@@ -36,7 +36,7 @@ async function terms(): Promise<number[]> {
 
 const errorOf = (reply: Promise<unknown>): Promise<string> => reply.then(String, String);
 
-test('scripts that cannot be paused are ended one by one, though together they outlast max-stall-ms', async () => {
+test('scripts that cannot be paused are aborted one by one, without a failover, although together they exceed max-stall-ms', async () => {
   const before = await terms();
   const [one, other] = [await connect('primary'), await connect('primary')];
   const replies = [one, one, one, other].map((client) =>
@@ -47,7 +47,7 @@ test('scripts that cannot be paused are ended one by one, though together they o
   expect(await terms()).toEqual(before);
 });
 
-test('a script in a coroutine gives BUSY, and a kill undoes even a change that has no undo record', async () => {
+test('a script in a coroutine causes BUSY errors, and SCRIPT KILL rolls back even a change that has no undo record', async () => {
   const before = await terms();
   const [client, other] = [await connect('primary'), await connect('primary')];
   await other.config('SET', 'busy-reply-threshold', 100);
@@ -62,7 +62,7 @@ test('a script in a coroutine gives BUSY, and a kill undoes even a change that h
   expect(await terms()).toEqual(before);
 });
 
-test('a replica answers DEBUG DIGEST, MEMORY STATS and the kill of its own script itself', async () => {
+test('a replica runs DEBUG DIGEST, MEMORY STATS and SCRIPT KILL for its own script without forwarding', async () => {
   const [primary, reader, admin] = [
     await connect('primary'),
     await connect('replica'),

@@ -1,4 +1,4 @@
-/** Commands of more than a million arguments through a shard of real processes: into its log and to its replica. */
+/** Checks that a command with more than a million arguments is logged and replicated by a shard of real processes. */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterForTests } from './cluster.ts';
@@ -16,7 +16,7 @@ spec:
 const COUNT = 1_100_000;
 const TIMEOUT_MS = 300_000;
 
-// a busy machine may take longer over one command than a primary may usually be silent
+// On a loaded machine, one such command can exceed the default limits for a stalled or silent primary.
 const cluster = clusterForTests(MANIFEST, { maxStallMs: 120_000, peerSilenceMs: 180_000 });
 
 function connect(port: number): Redis {
@@ -26,7 +26,7 @@ function connect(port: number): Redis {
 }
 
 test(
-  'a write of more than a million arguments is committed whole, and its replica has it',
+  'a write with more than a million arguments is fully committed and replicated',
   async () => {
     const name = await cluster.primaryOf('0001');
     const data = cluster.members().filter(({ ports }) => ports.client > 0);

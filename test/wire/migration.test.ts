@@ -1,6 +1,6 @@
 /**
- * Slots that move between shards of a real cluster while programs use it: client libraries follow the redirects by
- * themselves, so their users see no error, and nothing is lost or done twice.
+ * Migrates slots between the shards of a real cluster while clients use it. The client libraries follow the redirects,
+ * so applications see no error, and no write is lost or applied twice.
  */
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
@@ -30,14 +30,19 @@ metadata: {name: everyone}
 spec: {userNames: [${APP.username}]}
 `);
 const KEYS = 3000;
-/** So many sets of slots are seen at the first shard, and so often each program gets on, before it is enough. */
+/**
+ * The test ends when the first shard has had this many different slot sets and each client has completed this many
+ * operations.
+ */
 const TIMES = 30;
 
-/** Tells the first shard to give all away again and again; who looks after the cluster tells it otherwise. */
+/**
+ * Repeatedly asks the first shard to export all its slots. The local cluster's supervisor keeps migrating them back.
+ */
 async function stir(done: readonly number[]): Promise<void> {
   const seen = new Set<string>();
   while (Math.min(seen.size, ...done) < TIMES) {
-    // on a busy machine there may be none for a moment
+    // On a loaded machine the shard may briefly have no primary.
     const primary = await cluster.primaryOf('0001');
     if (primary !== null) {
       seen.add((await cluster.statusOf(primary)).slots.join());
@@ -47,7 +52,7 @@ async function stir(done: readonly number[]): Promise<void> {
   }
 }
 
-test('programs go on while slots go to and fro', async () => {
+test('clients see no errors while slots migrate back and forth', async () => {
   const ioredis = openIoredis(cluster);
   const nodeRedis = await openNodeRedis(cluster);
   for (let i = 0; i < KEYS; i++) await ioredis.hset(`h${i}`, 'a', i, 'b', 'x'.repeat(50));
@@ -60,7 +65,7 @@ test('programs go on while slots go to and fro', async () => {
     longestMs = Math.max(longestMs, performance.now() - sentMs);
     return reply;
   };
-  /** By program, how often it has got on. */
+  /** The number of operations that each client has completed. */
   const done = Array<number>(10).fill(0);
   await Promise.all([
     stir(done).finally(() => end.abort()),
@@ -82,7 +87,7 @@ test('programs go on while slots go to and fro', async () => {
       );
     })(),
     (async () => {
-      // whoever waits for a key is sent on with it
+      // A client that is blocked on a key is redirected when the key migrates.
       const waiting = ioredis.duplicate();
       let taken = 0;
       for (; !end.signal.aborted; done[9] = ++taken) {

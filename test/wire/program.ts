@@ -1,22 +1,22 @@
-/** A program that a test runs beside a cluster. It prints lines, and ends with the test. */
+/** Runs an application as a child process of a test, collects its output lines, and kills it when the test ends. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { onTestFailed, onTestFinished } from 'vitest';
 
-/** What programs that work until their input ends print at last. */
+/** The result that an application prints as its last line, after its stdin has ended. */
 export interface Verdict {
   readonly lost: readonly unknown[];
   readonly twice: readonly unknown[];
 }
 
 export class Program {
-  /** What it has printed. */
+  /** The lines printed so far. */
   readonly lines: string[] = [];
   readonly #process: ChildProcess;
   readonly #ended: Promise<unknown>;
 
-  /** @param environment besides that of the test */
+  /** @param environment variables to add to the test's own environment. */
   constructor(
     command: string,
     args: readonly string[],
@@ -26,7 +26,7 @@ export class Program {
     const child = spawn(command, args, {
       cwd: folder,
       stdio: 'pipe',
-      // may start others, which end with it
+      // Use a separate process group, so that the application's child processes are killed with it.
       detached: true,
       env: { ...process.env, ...environment },
     });
@@ -39,19 +39,19 @@ export class Program {
     onTestFinished(() => this.#kill());
   }
 
-  /** Ends its input, after which it finishes what it does. */
+  /** Closes stdin and waits for the application to finish its work and exit. */
   async finish(): Promise<void> {
     this.#process.stdin?.end();
     await this.#ended;
   }
 
-  /** As {@link finish}; its last line. */
+  /** Calls {@link finish} and parses the last output line. */
   async verdict(): Promise<Verdict> {
     await this.finish();
     return JSON.parse(this.lines.at(-1) ?? '') as Verdict;
   }
 
-  /** As Kubernetes ends a pod. */
+  /** Sends SIGTERM, as Kubernetes does to stop a pod, and waits for the exit. */
   async terminate(): Promise<void> {
     this.#process.kill('SIGTERM');
     await this.#ended;

@@ -1,6 +1,6 @@
 /**
- * What the tests of programs share: a cluster with TLS and a user, of three shards or plain, and the loss of the
- * primary that has a program's keys.
+ * Shared setup for the application tests: a cluster with TLS and one user, either with three shards or in standalone
+ * mode, and helpers that kill the primary that owns a key.
  */
 import { slotOfKey } from '#base/slot.ts';
 import type { LocalCluster } from '#local/cluster.ts';
@@ -10,7 +10,7 @@ import { APP, clusterForTests } from './cluster.ts';
 
 const SHARDS = 3;
 
-/** For ioredis: a request that a failover interrupts is made again until it is answered. */
+/** ioredis options that keep retrying a request that a failover interrupted. */
 export const PATIENT = {
   retryDelayOnFailover: 50,
   retryDelayOnClusterDown: 50,
@@ -21,7 +21,7 @@ export function threeShards(): LocalCluster {
   return shopOf(`numShards: ${SHARDS}`);
 }
 
-/** One shard, which is one plain Redis for programs. */
+/** Returns a standalone-mode cluster, which applications see as a single Redis. */
 export function plainShard(): LocalCluster {
   return shopOf('clusterMode: false');
 }
@@ -52,30 +52,30 @@ spec: {${spec}, numReplicasPerShard: 1, aclName: programs}
 `);
 }
 
-/** Ends the process of the primary that has this key, once all members are well. */
+/** Waits until all members are ready, then kills the primary that owns `key`. */
 export async function killPrimaryOf(cluster: LocalCluster, key: string): Promise<void> {
   const kill = await aimAtPrimaryOf(cluster, key);
-  if (!kill()) throw new Error(`nobody has ${key}`);
+  if (!kill()) throw new Error(`no running primary owns ${key}`);
 }
 
 /**
- * Finds the primary that has this key, once all members are well. What it gives ends the process at once, in the midst
- * of what quick programs do.
+ * Waits until all members are ready and finds the primary that owns `key`. The returned function kills it
+ * synchronously, so the kill can interrupt a fast workload.
  */
 export async function aimAtPrimaryOf(cluster: LocalCluster, key: string): Promise<() => boolean> {
   return await aimAt(cluster, shardOf(key));
 }
 
-/** Which of the three has this key. */
+/** Returns the name of the shard that owns `key` in a cluster of three shards. */
 export function shardOf(key: string): string {
   const slot = slotOfKey(Buffer.from(key), 0, Buffer.byteLength(key));
   return shardName(equalSlotRanges(SHARDS).findIndex(([, last]) => slot <= last) + 1);
 }
 
-/** Ends the process of the primary of a plain cluster, once all members are well. */
+/** Waits until all members are ready, then kills the primary of a standalone-mode cluster. */
 export async function killPrimary(cluster: LocalCluster): Promise<void> {
   const kill = await aimAt(cluster, shardName(1));
-  if (!kill()) throw new Error('it has no primary');
+  if (!kill()) throw new Error('the cluster has no primary');
 }
 
 async function aimAt(cluster: LocalCluster, shard: string): Promise<() => boolean> {

@@ -1,4 +1,4 @@
-/** Workers that wait for jobs (BLMOVE), by the client libraries, through a hand-over and the loss of a primary. */
+/** Tests a BLMOVE job queue with ioredis and node-redis workers during a switchover and a failover. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
@@ -8,10 +8,10 @@ const shop = threeShards();
 const WAITING = '{jobs}waiting';
 const TAKEN = '{jobs}taken';
 
-/** Takes a job as soon as there is one. */
+/** Blocks until a job is available and takes it. */
 type Take = () => Promise<string | null>;
 
-test('a queue goes on through failovers: no job is lost, and none is handed out twice', {
+test('a queue survives a switchover and a failover: no job is lost or delivered twice', {
   timeout: 240_000,
 }, async () => {
   const handedOut = new Map<string, string[]>();
@@ -38,7 +38,7 @@ test('a queue goes on through failovers: no job is lost, and none is handed out 
   const producer = openIoredis(shop, { slotsRefreshInterval: 500 });
   const added: string[] = [];
   let jobs = 0;
-  /** Adds jobs, so slowly that workers wait, until every worker has been handed one since. */
+  /** Adds jobs until every worker has received a new one. The rate is low enough that the workers block. */
   const untilAllWork = async (): Promise<void> => {
     const before = new Map([...handedOut].map(([name, { length }]) => [name, length]));
     while ([...handedOut].some(([name, { length }]) => length === before.get(name))) {

@@ -1,4 +1,7 @@
-/** A client that sends any bytes, and reads replies only if it is asked to. It keeps only their beginnings. */
+/**
+ * A test client that sends arbitrary bytes and reads replies only on request. It keeps only the start and end of the
+ * data that it receives.
+ */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
@@ -9,7 +12,7 @@ export function encode(...words: readonly Word[]): Buffer {
   return encodeAll(words);
 }
 
-/** For more words than a call can have arguments. */
+/** Like {@link encode}, for more arguments than a JavaScript call can take. */
 export function encodeAll(words: readonly Word[]): Buffer {
   const texts = words.map((word) => (Buffer.isBuffer(word) ? word.toString('latin1') : `${word}`));
   const bulks = texts.map((text) => `$${text.length}\r\n${text}\r\n`);
@@ -41,7 +44,7 @@ export class RawClient {
     const socket =
       secureContext === null ? connect(address) : connectTls({ ...address, secureContext });
     await once(socket, secureContext === null ? 'connect' : 'secureConnect');
-    // a reset is one of the outcomes under test, and 'close' follows it
+    // A reset is one of the outcomes under test, and 'close' follows it.
     socket.on('error', () => undefined);
     socket.pause();
     return new RawClient(socket);
@@ -92,7 +95,7 @@ export class RawClient {
     for (const request of requests) {
       if (!socket.writable) return;
       await new Promise((resolve) => socket.write(request, resolve));
-      // a write that completes at once must not keep replies from being read
+      // Yield to the event loop, so that writes that complete immediately do not prevent reading replies.
       await new Promise(setImmediate);
     }
   }

@@ -1,4 +1,4 @@
-/** A backup of a cluster of real processes, and new clusters made of it: of as many shards, of fewer, of more. */
+/** Backs up a cluster of real processes and restores the backup into new clusters with fewer and with more shards. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ async function start(
   return cluster;
 }
 
-/** Runs a courier; its last report. */
+/** Runs a backup job task and returns its last report. */
 async function send<T extends Report['type']>(
   task: Task,
   type: T,
@@ -67,7 +67,7 @@ async function send<T extends Report['type']>(
   return last as unknown as Extract<Report, { type: T }>;
 }
 
-/** Of all that the cluster holds, however it is spread. */
+/** Returns a digest of all the cluster's data that does not depend on how the data is sharded. */
 async function contentOf(cluster: LocalCluster): Promise<string> {
   const words = new Uint32Array(4);
   const shards = new Set(cluster.members().map(({ shard }) => shard));
@@ -84,7 +84,7 @@ function clientOf({ endpoints }: LocalCluster): Cluster {
   return client;
 }
 
-test('a cluster under load is backed up, and comes back in any number of shards', async () => {
+test('a backup taken under load can be restored into a different number of shards', async () => {
   const shop = await start('shop', 2);
   const client = clientOf(shop);
   for (let i = 0; i < KEYS; i += 100) {

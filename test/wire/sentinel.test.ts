@@ -1,6 +1,6 @@
 /**
- * Clients that ask Sentinel for the primary, set up as their documentation shows: they find the next one when the first
- * is lost, and when it hands over, and no write that was acknowledged is gone.
+ * Tests Sentinel clients, configured as their documentation shows. They find the new primary after a failover or a
+ * switchover, and no acknowledged write is lost.
  */
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
@@ -34,8 +34,8 @@ interface Client {
 }
 
 /**
- * Adds to a set, one after the other, until it has gone well 50 times with another primary; then all that was
- * acknowledged must be there. A write whose connection broke may be there or not.
+ * Adds members to a set one at a time until 50 writes have succeeded after the change of primary. Every acknowledged
+ * write must then be present. A write whose connection broke may or may not be present.
  */
 async function writeThrough(client: Client, change: () => Promise<unknown>): Promise<void> {
   await cluster.ready();

@@ -1,10 +1,10 @@
-/** What a Kubernetes Service is to clients: one address that leads each new connection to some member that is there. */
+/** Imitates a Kubernetes Service: a TCP proxy with one address that routes each new connection to a running member. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import type { LocalCluster } from '#local/cluster.ts';
 
-/** The port of the Service, which is there until the test is over. Members take turns. */
+/** Starts the proxy for the duration of the test and returns its port. Members are chosen round-robin. */
 export async function startService(cluster: LocalCluster): Promise<number> {
   const sockets = new Set<Socket>();
   let turn = 0;

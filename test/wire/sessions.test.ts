@@ -1,4 +1,7 @@
-/** Web servers that share what they know of their users: connect-redis, and Socket.IO with both of its adapters. */
+/**
+ * Tests libraries that share state between web servers during a failover: connect-redis, and Socket.IO with its streams
+ * and sharded Pub/Sub adapters.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,19 +17,19 @@ import { killPrimaryOf, PATIENT, threeShards } from './programs.ts';
 const shop = threeShards();
 const TIMES = { timeout: 240_000 };
 
-/** What a web server remembers of a user. */
+/** The session data that a web server stores for a user. */
 interface Session {
   readonly cookie: { readonly originalMaxAge: null };
   readonly views: number;
 }
 
 test(
-  'connect-redis: sessions keep what they were told, though a primary fails',
+  'connect-redis: sessions keep every acknowledged update despite a failover',
   TIMES,
   async () => {
     const USERS = 12;
     const VIEWS = 30;
-    // one hash tag, or the store could not list its sessions: it asks for all of them at once
+    // The store lists sessions with one multi-key command, so all keys need the same hash tag.
     const options = { prefix: '{sessions}:' };
     const stores = [
       new RedisStore({ ...options, client: await openNodeRedis(shop) }),
@@ -58,12 +61,12 @@ test(
   },
 );
 
-/** A server of Socket.IO with one client, who is in a room of his own. */
+/** A Socket.IO server with one client, which is alone in its Socket.IO room. */
 class Site {
   readonly server: Server;
   readonly heard: string[] = [];
 
-  /** @param closed called when the server is: its adapter does not wait for its last requests */
+  /** @param closed runs after the server has closed, because the adapter does not wait for its last requests. */
   constructor(adapter: ServerOptions['adapter'], room: string, closed = async () => {}) {
     const http = createServer().listen(0, '127.0.0.1');
     this.server = new Server(http, { adapter });
@@ -78,7 +81,7 @@ class Site {
   }
 }
 
-/** Each site tells all, again and again, until everybody has heard from everybody. */
+/** Broadcasts from every site repeatedly until each client has received a message from each site. */
 async function untilAllHear(sites: readonly Site[], subject: string): Promise<void> {
   const wanted = sites.map((_, from) => `${subject} of ${from}`);
   while (sites.some(({ heard }) => wanted.some((text) => !heard.includes(text)))) {
@@ -87,36 +90,40 @@ async function untilAllHear(sites: readonly Site[], subject: string): Promise<vo
   }
 }
 
-test('Socket.IO on streams: everybody hears all, though the primary fails', TIMES, async () => {
-  const MESSAGES = 200;
-  const sites = Array.from(
-    { length: 3 },
-    (_, at) => new Site(createAdapter(openIoredis(shop, PATIENT)), `room ${at}`),
-  );
-  await untilAllHear(sites, 'first');
-  const sent: string[] = [];
-  for (let n = 0; n < MESSAGES; n++) {
-    if (n === MESSAGES / 2) await killPrimaryOf(shop, 'socket.io');
-    sent.push(`message ${n}`);
-    sites[n % sites.length].server.emit('news', sent[n]);
-    await delay(5);
-  }
-  for (const { heard } of sites) {
-    await expect
-      .poll(() => sent.filter((text) => !heard.includes(text)), { timeout: 60_000 })
-      .toEqual([]);
-  }
-  const [{ server }] = sites;
-  const count = () =>
-    server.fetchSockets().then(
-      ({ length }) => length,
-      () => 0,
+test(
+  'Socket.IO on streams: every client receives every message despite a failover',
+  TIMES,
+  async () => {
+    const MESSAGES = 200;
+    const sites = Array.from(
+      { length: 3 },
+      (_, at) => new Site(createAdapter(openIoredis(shop, PATIENT)), `room ${at}`),
     );
-  await expect.poll(count, { timeout: 60_000 }).toBe(sites.length);
-});
+    await untilAllHear(sites, 'first');
+    const sent: string[] = [];
+    for (let n = 0; n < MESSAGES; n++) {
+      if (n === MESSAGES / 2) await killPrimaryOf(shop, 'socket.io');
+      sent.push(`message ${n}`);
+      sites[n % sites.length].server.emit('news', sent[n]);
+      await delay(5);
+    }
+    for (const { heard } of sites) {
+      await expect
+        .poll(() => sent.filter((text) => !heard.includes(text)), { timeout: 60_000 })
+        .toEqual([]);
+    }
+    const [{ server }] = sites;
+    const count = () =>
+      server.fetchSockets().then(
+        ({ length }) => length,
+        () => 0,
+      );
+    await expect.poll(count, { timeout: 60_000 }).toBe(sites.length);
+  },
+);
 
 test(
-  'Socket.IO on sharded channels: everybody hears all again after a failover',
+  'Socket.IO on sharded channels: every client receives messages again after a failover',
   TIMES,
   async () => {
     const sites: Site[] = [];

@@ -1,6 +1,7 @@
 /**
- * Programs that know no clusters, as they come and with a URL, on a plain cluster. They reach it by whichever member
- * their Service leads them to; its primary hands over while they work, as with each update, and the next one is lost.
+ * Runs unmodified applications without cluster support against a standalone-mode cluster. Each is configured with only
+ * a URL and connects through a proxy that picks any member. While they run, the shard has a switchover, as in every
+ * rolling update, and then a failover.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,19 +18,19 @@ const TIMES = { timeout: 180_000 };
 const PATIENCE = { timeout: 60_000 };
 const JAVASCRIPT = join(import.meta.dirname, 'javascript');
 
-/** Where programs are told that their database is. */
+/** Starts a proxy and returns the database URL for an application. */
 async function startUrl(): Promise<string> {
   const port = await startService(shop);
   return `rediss://${APP.username}:${APP.password}@127.0.0.1:${port}/3`;
 }
 
-/** Starts a program in Python that is told where its database is; `URL` stands for that. */
+/** Starts a Python application with the database URL. The word `URL` in `line` is replaced with that URL. */
 function startPython(line: string, REDIS_URL: string, SHIPPED_FILE = ''): PythonProgram {
   const args = line.split(' ').map((word) => (word === 'URL' ? REDIS_URL : word));
   return new PythonProgram(shop, args, { REDIS_URL, SHIPPED_FILE });
 }
 
-/** A file that workers note in what they have shipped. */
+/** Returns the path of a temporary file in which workers record shipped orders. */
 function shippedFile(): string {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-orders-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -42,20 +43,20 @@ function startNode(line: string, REDIS_URL: string): Program {
 }
 
 /**
- * Workers of Celery, RQ and Sidekiq take an order out of its queue before they have it: one whose answer is cut off may
- * be lost, as with any Redis.
+ * The number of orders that may be lost. Celery, RQ and Sidekiq workers remove an order from its queue as they fetch
+ * it, so the order is lost if the reply is lost, as with any Redis.
  */
 const CUT_OFF = 2;
 
 interface Working {
   readonly program: Program;
-  /** So many things it has done before the primary hands over, again before the next one is lost, and after that. */
+  /** The number of operations to complete in each phase: before the switchover, before the failover and after it. */
   readonly times: number;
-  /** Of things that must not be lost. */
+  /** The number of operations that may be lost. The default is 0. */
   readonly mostLost?: number;
 }
 
-/** Each prints a line for each thing that it has done. They have a Service each, and keys of their own. */
+/** Each application prints a line for each completed operation, and has its own proxy and its own keys. */
 const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
   "Django's cache and sessions have all that was answered": (url) => ({
     program: startPython('django_pages.py', url),
@@ -69,7 +70,7 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
   },
   'RQ: orders that were taken are shipped': (url) => {
     const shipped = shippedFile();
-    // a worker that is cut off while it is not asking for work ends
+    // An RQ worker exits if it is disconnected while it is not polling for work, so again.py restarts it.
     startPython('again.py -m rq.cli worker --url URL', url, shipped);
     const program = startPython('task_orders.py rq', url, shipped);
     return { program, times: 5, mostLost: CUT_OFF };
@@ -90,7 +91,7 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
 };
 
 test(
-  'programs lose nothing by a hand-over, nor by the loss of the next primary',
+  'applications lose no acknowledged work in a switchover followed by a failover',
   TIMES,
   async () => {
     const working = await Promise.all(

@@ -1,6 +1,6 @@
 /**
- * Two groups of workers that share jobs by a stream, through client libraries: in each a worker dies with jobs in hand,
- * and the primary fails meanwhile. Every job is done, and none comes again once it was acknowledged.
+ * Tests two stream consumer groups with ioredis and node-redis. In each group one worker exits with unacknowledged
+ * jobs, and the primary is killed. Every job must finish, and no job may be redelivered after it was acknowledged.
  */
 import { expect, test } from 'vitest';
 import { openIoredis, openNodeRedis } from './clients.ts';
@@ -10,23 +10,23 @@ const cluster = threeShards();
 const KEY = 'jobs';
 const GROUPS = ['billing', 'mail'];
 const JOB_COUNT = 300;
-/** The primary fails when so many were added. */
+/** The primary is killed after this many jobs were added. */
 const FAILS_AT = 100;
-/** What was left pending for so long is taken over. */
+/** Another worker claims an entry that has been pending for this long. */
 const IDLE_MS = 300;
 const BLOCK_MS = 100;
 
-/** Id of the entry, and the job in it. */
+/** The ID of a stream entry and the job that it contains. */
 type Delivery = readonly [id: string, job: string];
 
-/** What a worker asks of its client library. */
+/** The operations that a worker needs from its client library. */
 interface Library {
   readonly take: (group: string, consumer: string) => Promise<readonly Delivery[]>;
   readonly takeOver: (group: string, consumer: string) => Promise<readonly Delivery[]>;
   readonly acknowledge: (group: string, id: string) => Promise<number>;
 }
 
-/** Tries again at once what a failover interrupts. */
+/** ioredis options that quickly retry a request that a failover interrupted. */
 const AT_ONCE = { retryDelayOnFailover: 20, retryDelayOnClusterDown: 20 };
 
 function withIoredis(): Library {
@@ -64,13 +64,13 @@ async function withNodeRedis(): Promise<Library> {
   };
 }
 
-/** What a group has done. */
+/** Runs the workers of one consumer group and records their progress. */
 class Work {
   readonly group: string;
   readonly done = new Set<string>();
-  /** Entries that were given although they had been acknowledged before anybody asked for them. */
+  /** Entries that were delivered by a request that was sent after their acknowledgment. */
   readonly cameAgain: string[] = [];
-  /** By entry: how many requests had been made when it was known to be acknowledged. */
+  /** For each entry, the number of requests that had been sent when its XACK reply arrived. */
   readonly #acknowledged = new Map<string, number>();
   #requests = 0;
 
@@ -78,7 +78,10 @@ class Work {
     this.group = group;
   }
 
-  /** Works until all is done; a worker that dies does so with the first jobs in hand. */
+  /**
+   * Processes jobs until all are done. If `dies` is true, returns without acknowledging the first jobs that it
+   * receives.
+   */
   async run(library: Library, consumer: string, dies: boolean): Promise<void> {
     while (this.done.size < JOB_COUNT) {
       const taken = await this.#ask(() => library.take(this.group, consumer));
@@ -92,7 +95,10 @@ class Work {
     }
   }
 
-  /** What is given; nothing when a failover cuts the connection: that is taken over later, like a dead worker's. */
+  /**
+   * Returns the delivered entries, or none if a failover breaks the connection. Entries in a lost reply are claimed
+   * later, like those of a dead worker.
+   */
   async #ask(request: () => Promise<readonly Delivery[]>): Promise<readonly Delivery[]> {
     const number = ++this.#requests;
     const given = await request().catch(() => []);
@@ -103,7 +109,7 @@ class Work {
   }
 }
 
-test('workers share a stream through a death and a failover: nothing is lost, nothing comes again', {
+test('consumer groups survive a dead worker and a failover: no job is lost or redelivered after XACK', {
   timeout: 300_000,
 }, async () => {
   const producer = openIoredis(cluster, AT_ONCE);
@@ -111,7 +117,7 @@ test('workers share a stream through a death and a failover: nothing is lost, no
   const works = GROUPS.map((group) => new Work(group));
   const running = works.map(async (work, i) => {
     const libraries = [withIoredis(), await withNodeRedis(), withIoredis()];
-    // in one group a worker of each library dies
+    // The worker that dies uses ioredis in one group and node-redis in the other.
     await Promise.all([
       work.run(libraries[i], 'dies', true),
       work.run(libraries[1 - i], 'lives', false),

@@ -1,4 +1,6 @@
-/** Subscribers at every member of a cluster of three shards, by the client libraries, through the loss of a primary. */
+/**
+ * Tests Pub/Sub during a failover, with client libraries that subscribe on every data member of a three-shard cluster.
+ */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { accessTo, openIoredis, openNodeRedis } from './clients.ts';
@@ -13,7 +15,7 @@ function connect(port: number): Redis {
   return client;
 }
 
-/** What has come, and a way to wait for more. */
+/** Collects received messages and lets a test wait for more. */
 class Inbox {
   readonly messages: string[] = [];
   #news: () => void = () => undefined;
@@ -32,7 +34,7 @@ class Inbox {
   }
 }
 
-/** Publishes numbers until everybody has got one of them. */
+/** Publishes numbers until every inbox has received one. */
 async function publishUntil(
   publish: (n: number) => Promise<unknown>,
   inboxes: readonly Inbox[],
@@ -44,7 +46,7 @@ async function publishUntil(
   }
 }
 
-test('every subscriber of the cluster hears every publisher in order, and again after a failover', {
+test('subscribers on all members receive messages in order, before and after a failover', {
   timeout: 240_000,
 }, async () => {
   const data = shop.members().filter(({ ports }) => ports.client > 0);
@@ -67,7 +69,7 @@ test('every subscriber of the cluster hears every publisher in order, and again 
   const ofNodeRedis = new Inbox();
   const ofShardChannel = new Inbox();
   await nodeRedis.subscribe('news', ofNodeRedis.take);
-  // slot 12182 is the third shard's
+  // The channel is in slot 12182, which the third shard owns.
   await nodeRedis.sSubscribe('foo', ofShardChannel.take);
 
   const publisher = connect(data[0].ports.client);
@@ -78,7 +80,7 @@ test('every subscriber of the cluster hears every publisher in order, and again 
     expect(inbox.messages).toEqual(sent);
   }
   await nodeRedis.sPublish('foo', 'of a shard');
-  // replicas serve the channels of their shard, too
+  // Replicas also serve the shard channels of their shard.
   const answers = await Promise.all(
     data.map(async ({ shard, ports }) => {
       const told = connect(ports.client).call('SPUBLISH', 'foo', 'by any');

@@ -1,6 +1,6 @@
 /**
- * A node with `enable-test-commands`, over a real socket: what the simulation cannot show, that it stands still
- * when it is told to sleep and that the log it reloads is the one on disk.
+ * Tests a node with `enable-test-commands` over a real socket, for behavior that the simulator cannot show. For
+ * example, DEBUG SLEEP blocks the process, and DEBUG RELOAD reads the log from disk.
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -39,7 +39,7 @@ test('DEBUG RELOAD reads the log from the disk', async () => {
   expect(await redis.incr('n')).toBe(1);
 });
 
-test('parameters of the cluster have reached the node', async () => {
+test("the node applies the parameters in the cluster's spec", async () => {
   expect(await redis.call('CONFIG', 'GET', 'zset-max-listpack-entries')).toEqual([
     'zset-max-listpack-entries',
     '2',
@@ -48,7 +48,7 @@ test('parameters of the cluster have reached the node', async () => {
   expect(await redis.call('OBJECT', 'ENCODING', 'three')).toBe('skiplist');
 });
 
-test('DEBUG SLEEP holds everything up for as long as it says', async () => {
+test('DEBUG SLEEP blocks all clients for the given time', async () => {
   const other = redis.duplicate();
   await other.ping();
   const from = performance.now();
@@ -60,7 +60,7 @@ test('DEBUG SLEEP holds everything up for as long as it says', async () => {
   other.disconnect();
 });
 
-test('CONFIG SET maxmemory refuses writes and lets reads through', async () => {
+test('CONFIG SET maxmemory refuses writes and allows reads', async () => {
   await redis.call('CONFIG', 'SET', 'maxmemory', '1');
   await expect(redis.set('k', 'v')).rejects.toThrow('OOM');
   expect(await redis.get('s')).toBe('v');
@@ -68,7 +68,7 @@ test('CONFIG SET maxmemory refuses writes and lets reads through', async () => {
   expect(await redis.set('k', 'v')).toBe('OK');
 });
 
-test('a subscriber that takes nothing is cut off at his limit, and nobody else notices', async () => {
+test('a subscriber that does not read is disconnected at its output buffer limit, and other clients are unaffected', async () => {
   await redis.call('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 1mb 0 0');
   const [slow, quick] = [redis.duplicate({ retryStrategy: () => null }), redis.duplicate()];
   let received = 0;
@@ -78,7 +78,7 @@ test('a subscriber that takes nothing is cut off at his limit, and nobody else n
   const gone = new Promise((resolve) => slow.once('end', resolve));
   slow.stream.pause();
   const message = 'x'.repeat(100_000);
-  // what the kernel holds for him comes first
+  // The kernel's socket buffers fill before the output buffer starts to grow.
   let sent = 1;
   for (; (await redis.publish('large', message)) === 2; sent++) expect(sent).toBeLessThan(1000);
   slow.stream.resume();

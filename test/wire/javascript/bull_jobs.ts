@@ -1,12 +1,12 @@
 /**
- * Jobs of BullMQ, given out and done until its input ends: `node bull_jobs.ts [LOCK_MS]`. Prints each that is done, and
- * at last which were lost, and which were done twice.
+ * Enqueues and processes BullMQ jobs until stdin ends: `node bull_jobs.ts [LOCK_MS]`. Prints each finished job, and
+ * finally the jobs that were lost or ran twice.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { isEnding, Jobs, url } from './ending.ts';
 
-/** What a worker was given by a reply that got lost is given to another after that time. */
+/** If the reply that assigns a job is lost, another worker gets the job after this time. */
 const LOCK_MS = Number(process.argv[2] ?? 30_000);
 
 const connection = { url };

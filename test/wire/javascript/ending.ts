@@ -1,6 +1,6 @@
 /**
- * Programs that work until their input has a line, or ends, and then say what came of it. They know no more of their
- * database than its URL.
+ * Shared code for test applications that run until stdin delivers a line or ends, and then print their result. Their
+ * only database setting is `REDIS_URL`.
  */
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -19,25 +19,25 @@ export function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** The program's last line. */
+/** Prints the result as the last line and exits. */
 export function sayVerdict(lost: readonly string[], twice: readonly string[]): void {
-  // what a slow reader has not taken would be gone with the process
+  // Exit only after the write completes. Otherwise output that a slow reader has not consumed is lost.
   process.stdout.write(`${JSON.stringify({ lost, twice })}\n`, () => process.exit());
 }
 
-/** Asks until there is an answer, as who asks a web server does. */
+/** Retries a request until it succeeds, as the user of a website would. */
 export async function again<T>(ask: () => Promise<T>): Promise<T> {
   return ask().catch(() => delay(20).then(() => again(ask)));
 }
 
-/** Jobs that are given out and done. */
+/** Tracks which jobs were enqueued and which have finished. */
 export class Jobs {
   readonly #open = new Set<string>();
   readonly #done = new Set<string>();
   readonly #twice = new Set<string>();
   #lastDoneMs = performance.now();
 
-  /** The job was taken for sure. */
+  /** Records a job whose enqueuing was acknowledged. */
   given(job: string): void {
     if (!this.#done.has(job)) this.#open.add(job);
   }
@@ -50,7 +50,7 @@ export class Jobs {
     say(job);
   }
 
-  /** Waits until all are done, or none was for so long. */
+  /** Waits until all jobs have finished, or none has finished for `patienceMs`, and prints the result. */
   async end(patienceMs: number): Promise<void> {
     while (this.#open.size > 0 && performance.now() - this.#lastDoneMs < patienceMs) {
       await delay(50);

@@ -1,6 +1,6 @@
 /**
- * Sessions of connect-redis, whose users look at pages until its input ends. Prints a line for each page, and at last
- * whose session had not what it was told.
+ * Simulates page views with connect-redis sessions until stdin ends. Prints a line for each page view, and finally the
+ * users whose session lost an acknowledged update.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RedisStore } from 'connect-redis';

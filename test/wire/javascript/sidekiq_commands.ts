@@ -1,6 +1,6 @@
 /**
- * What Sidekiq sends, until its input ends: jobs now and later, workers and their signs of life. Prints each job that
- * is done, and at last which were lost, and which were done twice.
+ * Sends the commands that Sidekiq uses for immediate jobs, scheduled jobs and worker heartbeats, until stdin ends.
+ * Prints each finished job, and finally the jobs that were lost or ran twice.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
@@ -52,7 +52,7 @@ async function poll(): Promise<void> {
     const job = await poller.evalsha(sha, 1, 'schedule', due).catch((error: Error) => error);
     if (typeof job === 'string') await again(() => push(poller, job));
     else if (!(job instanceof Error)) await delay(20);
-    // this primary has not seen it yet
+    // The current primary has not loaded the script yet.
     else if (job.message.startsWith('NOSCRIPT')) {
       sha = String(await again(() => poller.script('LOAD', TAKE_DUE)));
     } else await delay(50);
