@@ -65,7 +65,7 @@ async function until(done: () => boolean | Promise<boolean>): Promise<void> {
 async function primaryOf(cluster: LocalCluster): Promise<LocalMember> {
   const name = await cluster.primaryOf('0001');
   const found = cluster.members().find((member) => member.name === name);
-  if (found === undefined) throw new Error('there is a primary');
+  if (found === undefined) throw new Error('the shard has no primary');
   return found;
 }
 

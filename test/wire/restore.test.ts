@@ -98,7 +98,7 @@ test('a backup taken under load can be restored into a different number of shard
   })();
   await client.set('session', 'v', 'EX', 3600);
   const source = shop.backupSource;
-  if (source === null) throw new Error('it is formed');
+  if (source === null) throw new Error('the cluster is not formed');
   const task = { ...access, ...source, task: 'backup', source: 'manual' } as const;
   const first = await send({ ...task, backup: 'first' }, 'backup');
   over.abort();

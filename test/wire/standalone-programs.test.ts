@@ -58,17 +58,17 @@ interface Working {
 
 /** Each application prints a line for each completed operation, and has its own proxy and its own keys. */
 const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
-  "Django's cache and sessions have all that was answered": (url) => ({
+  "Django's cache and sessions keep every acknowledged write": (url) => ({
     program: startPython('django_pages.py', url),
     times: 15,
   }),
-  'Celery: orders that were taken are shipped': (url) => {
+  'Celery: enqueued orders are shipped': (url) => {
     const shipped = shippedFile();
     startPython('-m celery -A shop_tasks worker -c 2', url, shipped);
     const program = startPython('task_orders.py celery', url, shipped);
     return { program, times: 30, mostLost: CUT_OFF };
   },
-  'RQ: orders that were taken are shipped': (url) => {
+  'RQ: enqueued orders are shipped': (url) => {
     const shipped = shippedFile();
     // An RQ worker exits if it is disconnected while it is not polling for work, so again.py restarts it.
     startPython('again.py -m rq.cli worker --url URL', url, shipped);
@@ -79,11 +79,11 @@ const PROGRAMS: Readonly<Record<string, (url: string) => Working>> = {
     program: startNode('bull_jobs.ts 5000', url),
     times: 40,
   }),
-  'connect-redis: sessions keep what they were told': (url) => ({
+  'connect-redis: sessions keep every update': (url) => ({
     program: startNode('sessions.ts', url),
     times: 40,
   }),
-  'what Sidekiq sends: jobs now and later, workers and their signs of life': (url) => ({
+  'Sidekiq commands: immediate jobs, scheduled jobs and worker heartbeats': (url) => ({
     program: startNode('sidekiq_commands.ts', url),
     times: 40,
     mostLost: CUT_OFF,

@@ -1,4 +1,4 @@
-"""Starts a program again whenever it ends, as Kubernetes does: `python again.py -m rq.cli worker`."""
+"""Restarts a program whenever it exits, as Kubernetes does: `python again.py -m rq.cli worker`."""
 
 import subprocess
 import sys

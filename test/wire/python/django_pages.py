@@ -1,6 +1,6 @@
 """
-Serves pages by Django's cache and sessions until its input ends. Prints the number of each that it has served, and at last
-which the cache or a session has not.
+Serves pages with Django's cache and sessions until stdin ends. Prints the number of each served page, and finally the
+pages that are missing from the cache or from their session.
 """
 
 import os
@@ -27,7 +27,7 @@ from redis.exceptions import ConnectionError, TimeoutError  # noqa: E402
 
 
 def serve(page: int) -> str:
-    """Keeps the page, counts a visit and begins a session, whose key it returns."""
+    """Caches the page, counts a visit, creates a session and returns the session key."""
     cache.set(f"page-{page}", {"number": page}, timeout=600)
     cache.get_or_set("visits", 0, timeout=None)
     cache.incr("visits")
@@ -42,7 +42,7 @@ while not ending.is_set():
     try:
         sessions.append(serve(len(sessions)))
     except (ConnectionError, TimeoutError):
-        # who asked sees an error, and asks again
+        # The user sees an error and retries.
         time.sleep(0.05)
     else:
         print(len(sessions), flush=True)

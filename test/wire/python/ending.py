@@ -1,4 +1,4 @@
-"""Programs that work until their input has a line, or ends, and then say what came of it."""
+"""Shared code for test applications that run until stdin delivers a line or ends, and then print their result."""
 
 import json
 import sys
@@ -16,5 +16,5 @@ Thread(target=listen, daemon=True).start()
 
 
 def say_verdict(lost: list, twice: list) -> None:
-    """The program's last line."""
+    """Prints the result, which must be the last line of output."""
     print(json.dumps({"lost": lost, "twice": twice}), flush=True)

@@ -1,4 +1,7 @@
-"""Asks limits for leave again and again, until stdin ends: `python limited.py STRATEGY LIMIT`. A line for each answer."""
+"""
+Calls a rate limiter of the `limits` package until stdin ends: `python limited.py STRATEGY LIMIT`. Prints "allowed" or
+"refused" for each call.
+"""
 
 import sys
 import time

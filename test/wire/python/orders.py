@@ -1,6 +1,6 @@
 """
-Orders that Dramatiq's workers ship: `dramatiq orders`. By itself this program takes orders until stdin ends, and prints
-the number of each.
+A Dramatiq application that ships orders. `dramatiq orders` runs its workers. Run directly, it enqueues orders until
+stdin ends and prints the number of each.
 """
 
 import os
@@ -22,10 +22,10 @@ PRODUCERS = 4
 client = RedisCluster(host=HOST, port=int(PORT), username=USER, password=PASSWORD, **OPTIONS)
 broker = RedisBroker(
     client=client,
-    # the whole namespace in one slot
+    # The hash tag puts all keys in one slot.
     namespace="{shop}",
     heartbeat_timeout=int(os.environ["HEARTBEAT_TIMEOUT_MS"]),
-    # looks after what dead workers had with every command, not with one of a thousand
+    # Requeue the messages of dead workers on every command, not on one in a thousand.
     maintenance_chance=1_000_000,
 )
 broker.add_middleware(CurrentMessage())

@@ -1,6 +1,6 @@
 """
-Adds to a set at the primary that the Sentinels of these ports name, until stdin ends: `python sentinel_writes.py PORT…`.
-Prints each number that was added, then how many of them are lost.
+Finds the primary through Sentinel and adds numbers to a set until stdin ends: `python sentinel_writes.py PORT…`.
+Prints each acknowledged number, and finally how many of them were lost.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""What workers of RQ carry out, and those of Celery."""
+"""The task that RQ and Celery workers run: it records an order as shipped."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""The cluster that programs find in their environment."""
+"""Reads the cluster's connection settings from environment variables."""
 
 import os
 
@@ -8,7 +8,7 @@ from redis.retry import Retry
 HOST, PORT = os.environ["ADDRESS"].split(":")
 USER = os.environ["USER_NAME"]
 PASSWORD = os.environ["PASSWORD"]
-#: A request that a failover interrupts is made again until it is answered.
+#: redis-py options that keep retrying a request that a failover interrupted.
 OPTIONS = {
     "ssl": True,
     "ssl_ca_certs": os.environ["CA_FILE"],

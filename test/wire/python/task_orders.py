@@ -1,6 +1,6 @@
 """
-Has workers of Celery or RQ ship orders until its input ends: `python task_orders.py celery|rq`. Prints the number of each
-that is shipped, and at last which were lost, and which were shipped twice.
+Enqueues orders for Celery or RQ workers until stdin ends: `python task_orders.py celery|rq`. Prints the number of each
+shipped order, and finally the orders that were lost or shipped twice.
 """
 
 import os
@@ -18,7 +18,7 @@ from shipping import SHIPPED_FILE
 from shop_tasks import ship
 
 MOST_OPEN = 10
-#: When nothing has been shipped for so long, nothing more will be.
+#: The remaining orders count as lost if no order is shipped for this many seconds.
 PATIENCE_S = 20
 
 _, program = sys.argv
@@ -28,7 +28,7 @@ open_orders = {}
 
 
 def take(order: int):
-    """Returns what tells whether the order was shipped."""
+    """Enqueues the order and returns a function that checks whether it was shipped."""
     if program == "celery":
         return ship.delay(order).successful
     job = queue.enqueue("shipping.ship", order)
@@ -40,12 +40,12 @@ def take_next() -> None:
     try:
         open_orders[order] = take(order)
     except (ConnectionError, TimeoutError, OperationalError):
-        # who ordered sees an error, and orders again
+        # The customer sees an error and orders again.
         time.sleep(0.05)
 
 
-def look() -> bool:
-    """Whether something was shipped."""
+def poll() -> bool:
+    """Prints the newly shipped orders and returns whether there were any."""
     try:
         shipped = [order for order, is_shipped in open_orders.items() if is_shipped()]
     except (ConnectionError, TimeoutError):
@@ -60,7 +60,7 @@ shipped_at = time.monotonic()
 while not ending.is_set() or (open_orders and time.monotonic() - shipped_at < PATIENCE_S):
     if not ending.is_set() and len(open_orders) < MOST_OPEN:
         take_next()
-    if look() or not ending.is_set():
+    if poll() or not ending.is_set():
         shipped_at = time.monotonic()
     time.sleep(0.05)
 with open(SHIPPED_FILE, encoding="utf-8") as shipped:
