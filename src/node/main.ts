@@ -1,6 +1,6 @@
 /**
- * The process of a node: arguments in, signals, and the only place that may exit. Exit status 2: wrong
- * arguments; 1: something that the member must not go on after (a failed sync, a broken invariant).
+ * The entry point of a member process. It parses arguments and handles signals, and is the only code that may exit the
+ * process. Exit status 2 means invalid arguments; 1 means a fatal error, such as a failed sync or a violated invariant.
  */
 import { readFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
@@ -11,10 +11,10 @@ import { containerBytes } from './server/gc-monitor.ts';
 import { Node } from './server/node.ts';
 
 /**
- * The way of a command from the socket to the arena and back is some dozens of small functions. By default V8
- * inlines about a third of them and then stops, so that calls are a tenth of what a command costs. These raise the
- * limits threefold; the code that is hot is small enough to bear it. They are not arguments of `node`, because what
- * is compiled under other flags than the compile cache of the image is not taken from it.
+ * Triples V8's inlining limits. A command passes through dozens of small functions between the socket and the arena. By
+ * default V8 inlines only about a third of them, and calls then make up a tenth of a command's cost. The hot code is
+ * small enough for the higher limits. The flags are set at run time, because passing them to `node` would make it
+ * reject the image's compile cache, which was built without them.
  */
 const COMPILER_FLAGS: readonly string[] = [
   '--max-inlined-bytecode-size=1000',

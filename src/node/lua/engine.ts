@@ -1,9 +1,9 @@
 /**
- * Runs the Lua of scripts and functions: Redis' own interpreter and libraries, as WebAssembly (`build.ts` makes it from
- * their sources and the shim beside this file).
+ * Runs Lua scripts and functions in Redis' own interpreter and libraries, compiled to WebAssembly by `build.ts`.
  *
- * Bytes cross the border by copying, or not at all: the arguments of redis.call are ranges of the interpreter's memory.
- * That memory may grow in any call, and then every view of it is dead: take `bytes` anew after each.
+ * Data passes to and from the interpreter through a copy in the exchange buffer, or in place: the arguments of
+ * redis.call are ranges of the interpreter's memory. That memory may grow in any call, which detaches all views of it,
+ * so read `bytes` again after each call.
  */
 import { latin1, text, utf8 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
@@ -11,17 +11,19 @@ import { invariant } from '#base/invariant.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { writeDouble } from '#node/resp/double.ts';
 
-/** What scripts reach outside of the interpreter. */
+/** The services that scripts use outside the interpreter. */
 export interface LuaHost {
   /**
-   * redis.call and redis.pcall. Argument i is memory[ranges[at + 2i], ranges[at + 2i + 1]); the reply, in the protocol
-   * that the script asks for, is left in `reply`. Errors are replies too. Nothing here may call the engine.
-   * Returns true if {@link check} should be called at once.
+   * Implements redis.call and redis.pcall. Argument i is memory[ranges[at + 2i], ranges[at + 2i + 1]). The reply,
+   * including an error reply, is stored in `reply` in the protocol that the script requested. This method must not call
+   * the engine. Returns true if {@link check} should be called immediately.
    */
   call(memory: Uint8Array, ranges: Int32Array, at: number, count: number, protocol: 2 | 3): boolean;
-  /** RESP, good until the next call. */
+  /** The RESP reply, valid until the next call. */
   readonly reply: { readonly view: DataView; readonly length: number };
-  /** redis.acl_check_cmd: may the caller run this? 'unknown' when there is no such command. */
+  /**
+   * Implements redis.acl_check_cmd. Returns whether the caller may run the command, or 'unknown' if it does not exist.
+   */
   mayRun(
     memory: Uint8Array,
     ranges: Int32Array,
@@ -40,7 +42,7 @@ export interface LuaHost {
   sha1(bytes: Uint8Array): string;
 }
 
-/** What a function, or a script by its shebang line, says of itself: flag i is bit i. api.c has the same list. */
+/** The flags that a function, or a script's shebang line, can declare. Flag i is bit i. api.c has the same list. */
 export const SCRIPT_FLAGS = [
   'no-writes',
   'allow-oom',
@@ -59,10 +61,10 @@ export interface LuaFunction {
   readonly handle: number;
 }
 
-/** How a run ended: the reply is there, as an error if it 'failed', unless it is 'paused'. */
+/** The result of a run. A reply is available unless the run is 'paused'; it is an error reply if the run 'failed'. */
 export type LuaOutcome = 'done' | 'failed' | 'paused';
 
-/** What the interpreter exports: see shim/engine.c. */
+/** The interpreter's exports; see shim/engine.c. */
 interface Exports {
   readonly memory: WebAssembly.Memory;
   _initialize(): void;
@@ -85,9 +87,12 @@ const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused'];
 const CHECKS = { 'go-on': 0, kill: 1, pause: 2 } as const;
 const ALLOWED = { no: 0, yes: 1, unknown: -1 } as const;
 
-/** One interpreter, in a memory of its own, which never shrinks: to give it back drop the engine and make a new one. */
+/**
+ * One interpreter with its own memory, which never shrinks. To free the memory, discard the engine and create a new
+ * one.
+ */
 export class LuaEngine {
-  /** The interpreter's memory. After each call that answers the reply is bytes[replyStart, replyEnd). */
+  /** The interpreter's memory. After a call that produces a reply, the reply is bytes[replyStart, replyEnd). */
   bytes = new Uint8Array(0);
   replyStart = 0;
   replyEnd = 0;
@@ -95,17 +100,19 @@ export class LuaEngine {
   #ranges = new Int32Array(0);
   /** It stays 'running' when a run has thrown. */
   #state: 'idle' | 'running' | 'paused' = 'idle';
-  /** The host has not been asked since a script went on. */
+  /** True if the host's `check` has not been called since the script resumed. */
   #hasResumed = false;
   #registered: LuaFunction[] = [];
-  /** What scripts may hold together. */
+  /** The memory limit for all scripts together. */
   readonly limitBytes: number;
   readonly #host: LuaHost;
   readonly #lua: Exports;
-  /** Where in #ranges it stands what the border's buffer is: its address, its size, and the length of a reply. */
+  /**
+   * The index in #ranges of three words that describe the exchange buffer: its address, its size, and the reply length.
+   */
   readonly #border: number;
 
-  /** `version` is what redis.REDIS_VERSION says. */
+  /** `version` is the value of redis.REDIS_VERSION. */
   constructor(
     program: WebAssembly.Module,
     host: LuaHost,
@@ -151,7 +158,7 @@ export class LuaEngine {
     const version = utf8(options.version);
     this.#put(version, 0);
     const stage = this.#lua.start(version.length, options.limitBytes);
-    invariant(stage === 0, `Lua does not start: stage ${stage}`);
+    invariant(stage === 0, `Lua failed to start at stage ${stage}`);
   }
 
   /** Bytes that Lua holds; its memory, `bytes.length`, is larger. */
@@ -159,7 +166,7 @@ export class LuaEngine {
     return this.#lua.used();
   }
 
-  /** A script is paused: until it ends, nothing else can be compiled or run here. */
+  /** True while a script is paused. Nothing else can be compiled or run until it ends. */
   get paused(): boolean {
     return this.#state === 'paused';
   }
@@ -170,8 +177,8 @@ export class LuaEngine {
   }
 
   /**
-   * Compiles a script (its shebang line already taken off by the caller, the line count kept): a handle, or 0 with the
-   * error as the reply. `name`, its SHA-1, is what errors call it. Throws as {@link run} does.
+   * Compiles a script whose shebang line the caller has removed, preserving line numbers. Returns a handle, or 0 with
+   * the error as the reply. `name` is the script's SHA-1 and appears in errors. Throws as {@link run} does.
    */
   compile(source: Uint8Array, name: string): number {
     this.#beIdle();
@@ -192,8 +199,8 @@ export class LuaEngine {
   }
 
   /**
-   * Runs the text of a library, again without its shebang line. Its functions are in `registered`; false, and none is
-   * left, with the error as the reply.
+   * Runs the source of a library, without its shebang line, and stores its functions in `registered`. On failure,
+   * returns false with the error as the reply and registers no functions.
    */
   load(source: Uint8Array): boolean {
     this.#beIdle();
@@ -210,11 +217,12 @@ export class LuaEngine {
   }
 
   /**
-   * Runs a script or function with `keys` keys from args[firstKey] on, and the rest of `args` as its other arguments:
-   * as KEYS and ARGV, or as the two parameters of a function. `protocol` is the client's.
+   * Runs a script or function. The `keys` arguments starting at args[firstKey] are its keys, and the rest are its other
+   * arguments. They are passed as KEYS and ARGV, or as the two parameters of a function. `protocol` is the client's
+   * RESP version.
    *
-   * Throws when the interpreter broke, which a script can bring about (its stack ran over, say), or when the host
-   * threw: then drop this engine and make a new one.
+   * Throws if the host throws or the interpreter traps, which a script can cause, for example by a stack overflow. The
+   * caller must then discard this engine and create a new one.
    */
   run(
     handle: number,
@@ -241,7 +249,7 @@ export class LuaEngine {
     return this.#outcome(this.#lua.run(handle, keys, count - keys, protocol));
   }
 
-  /** Goes on with the run that was paused. The host is asked at once whether to end it, later whether to pause it. */
+  /** Resumes the paused run. The host's first `check` can kill the run but not pause it again. */
   resume(): LuaOutcome {
     invariant(this.#state === 'paused', 'no script is paused');
     this.#state = 'running';
@@ -266,14 +274,14 @@ export class LuaEngine {
     return OUTCOMES[code];
   }
 
-  /** The reply is what the border's buffer holds. */
+  /** Sets the reply range to the content of the exchange buffer. */
   #replied(): void {
     this.#refresh();
     this.replyStart = this.#ranges[this.#border];
     this.replyEnd = this.replyStart + this.#ranges[this.#border + 2];
   }
 
-  /** Where the border's buffer begins, which has room for so many bytes. */
+  /** Ensures that the exchange buffer holds at least `size` bytes, and returns its address. */
   #reserve(size: number): number {
     this.#refresh();
     if (this.#ranges[this.#border + 1] >= size) return this.#ranges[this.#border];
@@ -309,13 +317,13 @@ export class LuaEngine {
     return 1;
   }
 
-  /** Writes to the border's buffer. */
+  /** Writes to the exchange buffer. */
   #put(source: Uint8Array, at: number): void {
     const base = this.#reserve(at + source.length);
     this.bytes.set(source, base + at);
   }
 
-  /** A memory that has grown leaves views of length 0 behind. */
+  /** Recreates the views if the memory has grown, which leaves the old views with length 0. */
   #refresh(): void {
     if (this.bytes.length !== 0) return;
     const { buffer } = this.#lua.memory;
@@ -325,7 +333,7 @@ export class LuaEngine {
   }
 }
 
-/** What the C library would ask of a system, were there one: each call fails. */
+/** The C library imports these system calls. All of them fail with ENOSYS. */
 const ENOSYS = 52;
 const NO_SYSTEM = Object.fromEntries(
   [

@@ -1,11 +1,11 @@
-/** Applies patches in diff's unified format to files whose content is known: what is to go must stand where it says. */
+/** Applies unified diffs to files in memory. Context and removed lines must match at exactly the given line numbers. */
 
-/** Changes `files` by `patch`, in which names are bare; text before the first file is a comment. */
+/** Applies `patch` to `files`. File names in the patch have no folder, and text before the first file is ignored. */
 export function applyPatch(files: Map<string, string>, patch: string): void {
   for (const part of patch.split(/^--- /m).slice(1)) {
     const [name, , ...rest] = part.split('\n');
     const old = files.get(name)?.split('\n');
-    if (old === undefined) throw new Error(`a patch is for ${name}, which is not there`);
+    if (old === undefined) throw new Error(`cannot patch ${name}: the file does not exist`);
     const changed: string[] = [];
     let at = 0;
     for (const line of rest) {
@@ -16,7 +16,7 @@ export function applyPatch(files: Map<string, string>, patch: string): void {
       } else if (line.startsWith('+')) {
         changed.push(text);
       } else if (line !== '') {
-        if (old[at++] !== text) throw new Error(`a patch does not fit ${name}:${at}`);
+        if (old[at++] !== text) throw new Error(`the patch does not match ${name}:${at}`);
         if (line.startsWith(' ')) changed.push(text);
       }
     }

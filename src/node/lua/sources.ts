@@ -1,6 +1,6 @@
 /**
- * Finds the C sources of Redis' Lua and its libraries: those of release 7.0.15, in whichever package has them. Each
- * file is checked by its own SHA-256, so it does not matter where they come from, nor what else a package brings.
+ * Fetches the C sources of the Lua interpreter and libraries in Redis 7.0.15. Each file is verified by its own SHA-256,
+ * so the origin and the other contents of the archive do not matter.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -14,14 +14,14 @@ const UPSTREAM = `https://download.redis.io/releases/redis-${RELEASE}.tar.gz`;
 const APT_LISTS = '/etc/apt';
 const BLOCK_BYTES = 512;
 
-/** Names of files and their SHA-256. */
+/** SHA-256 checksums by file name. */
 export type Sums = ReadonlyMap<string, string>;
 
 export function sha256(bytes: Uint8Array | string): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** The files that `wanted` names, as text; `folder` is for what must be downloaded. */
+/** Returns the text of the files in `wanted`. Downloads are stored in `folder`. */
 export async function findSources(wanted: Sums, folder: string): Promise<Map<string, string>> {
   const given = process.env['HOLDFAST_REDIS_SOURCE'];
   const places: readonly (readonly [string, () => Promise<Uint8Array>])[] =
@@ -40,8 +40,7 @@ export async function findSources(wanted: Sums, folder: string): Promise<Map<str
     }
   }
   throw new Error(
-    `Redis ${RELEASE} has the sources of Lua, and could not be had. ${troubles.join('\n')}\n` +
-      'HOLDFAST_REDIS_SOURCE may name its .tar.gz, a file or an address.',
+    `Could not fetch Redis ${RELEASE}, which contains the Lua sources. ${troubles.join('\n')}\n`,
   );
 }
 
@@ -49,8 +48,8 @@ function pick(wanted: Sums, found: ReadonlyMap<string, Uint8Array>): Map<string,
   const picked = new Map<string, string>();
   for (const [name, sum] of wanted) {
     const bytes = found.get(name);
-    if (bytes === undefined) throw new Error(`there is no deps/lua/src/${name}`);
-    if (sha256(bytes) !== sum) throw new Error(`deps/lua/src/${name} is another one`);
+    if (bytes === undefined) throw new Error(`deps/lua/src/${name} is missing`);
+    if (sha256(bytes) !== sum) throw new Error(`deps/lua/src/${name} has the wrong checksum`);
     picked.set(name, Buffer.from(bytes).toString('latin1'));
   }
   return picked;
@@ -77,16 +76,17 @@ async function readArchive(path: string): Promise<Uint8Array> {
 
 async function download(address: string): Promise<Uint8Array> {
   const response = await fetch(address, { signal: AbortSignal.timeout(60_000) });
-  if (!response.ok) throw new Error(`the server answers ${response.status}`);
+  if (!response.ok) throw new Error(`the server returned status ${response.status}`);
   return new Uint8Array(await response.arrayBuffer());
 }
 
 /**
- * The archive of Debian's source package `redis`, which all its security releases share: their changes are in a file of
- * their own. Uses the machine's sources, with lists and settings of its own, so the system is left as it is.
+ * Downloads the upstream archive of Debian's source package `redis`. All security releases share this archive, because
+ * their patches are in a separate file. Uses the machine's apt sources with private lists and settings, so the system
+ * is not modified.
  */
 async function fromApt(folder: string): Promise<Uint8Array> {
-  if (!existsSync(APT_LISTS)) throw new Error('not on this system');
+  if (!existsSync(APT_LISTS)) throw new Error('not available on this system');
   const parts = join(folder, 'sources');
   const lists = join(folder, 'lists');
   mkdirSync(parts);
@@ -109,7 +109,7 @@ async function fromApt(folder: string): Promise<Uint8Array> {
   const versions = [...stdout.matchAll(/^Version: (.+)$/gm)].map(([, version]) => version);
   const version = versions.find((each) => each.includes(`:${RELEASE}-`));
   if (version === undefined) {
-    throw new Error(`there is no redis ${RELEASE}, only ${versions.join(', ') || 'none'}`);
+    throw new Error(`redis ${RELEASE} is not available (found: ${versions.join(', ') || 'none'})`);
   }
   const download = ['-qq', '--download-only', 'source', `redis=${version}`];
   await run('apt-get', [...options, ...download], { cwd: folder });

@@ -1,4 +1,6 @@
-/** What is used of WebAssembly, which TypeScript knows only as a part of browsers. */
+/**
+ * Declares the parts of the WebAssembly API that Holdfast uses. TypeScript declares them only in its browser libraries.
+ */
 declare namespace WebAssembly {
   interface Module {
     readonly [Symbol.toStringTag]: 'WebAssembly.Module';

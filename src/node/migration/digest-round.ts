@@ -1,28 +1,29 @@
 /**
- * Both ends of a move digest its keys at the same time and in steps, so that comparing them in the end holds nobody
- * up. Nothing that must be right rests on it: what a round has left is digested when the keys are compared.
+ * Makes the source and the target of a slot migration compute the digest of its keys concurrently and in steps, so that
+ * the final comparison does not stall clients. This is only an optimization: the comparison computes whatever a round
+ * has left undone.
  */
 import type { Digests, MoveFrame } from './frames.ts';
 import type { Digesting, MoveHost } from './host.ts';
 import { SAID_AGAIN_MS } from './timing.ts';
 
-/** So much is digested before clients have their turn. */
+/** Bytes digested in one step, before clients are served again. */
 const STEP_BYTES = 256 * 1024;
-/** For so long a first answer is waited for: a target of an older version gives none. */
+/** The timeout for the target's first reply. A target of an older version never replies. */
 const ANSWER_MS = 20;
-/** And for so long one that has said that it is at it. */
+/** The timeout after the target has reported that it is still digesting. */
 const TRUSTED_MS = 1000;
 
-/** One step, with a turn for the next; true when there is none. */
+/** Runs one step and schedules the next. Returns true if the digest is complete. */
 export function digestOn(host: MoveHost, digesting: Digesting): boolean {
   if (digesting.step(STEP_BYTES)) return true;
   host.wake();
   return false;
 }
 
-/** At the source. */
+/** One round of digesting on both shards, driven by the source. */
 export class DigestRound {
-  /** When either end was last known to get on with it. */
+  /** The time of the last known progress on either shard. */
   workedMs = Number.NEGATIVE_INFINITY;
   readonly #host: MoveHost;
   readonly #own: Digesting;
@@ -39,7 +40,7 @@ export class DigestRound {
     this.#request = request;
   }
 
-  /** True when nobody is at it. The target is not asked for what takes one step. */
+  /** Returns true when neither shard is still digesting. If the digest takes only one step, the target is not asked. */
   run(nowMs: number): boolean {
     if (!digestOn(this.#host, this.#own)) this.workedMs = nowMs;
     else if (this.#isTargetDone || nowMs > this.#awaitedUntilMs) return true;
@@ -57,7 +58,7 @@ export class DigestRound {
     const hasAll = frame.pieces >= this.#request.pieces;
     if (frame.type === 'digested') this.#isTargetDone ||= hasAll;
     else this.#awaitedUntilMs = nowMs + TRUSTED_MS;
-    // one that cannot commit the pieces gets nowhere
+    // A target that cannot commit the pieces is not making progress.
     if (hasAll) this.workedMs = nowMs;
   }
 }

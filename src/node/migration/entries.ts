@@ -1,9 +1,9 @@
 /**
- * What the logs of two shards say of slots that move from one to the other. A move is named by the shard that gives the
- * slots away, and a number that rises with each of its moves.
+ * Defines and encodes the log entries of a slot migration. A migration is identified by its source shard and a number
+ * that increases with each migration from that shard.
  *
- * At the source: {@link Start}, then `release` or `abort`, whichever comes first, then `forget`. At the target:
- * {@link Import}, the keys in pieces (an entry kind of their own), `prepared`, then `own` or `drop`.
+ * The source logs {@link Start}, then `release` or `abort` (the first one is final), then `forget`. The target logs
+ * {@link Import}, the keys in pieces (a separate entry kind), `prepared`, and then `own` or `drop`.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
@@ -15,38 +15,41 @@ export interface Span {
   readonly last: number;
 }
 
-/** The slots may move to another shard: undecided from now on. Void when the shard does not own them all. */
+/** Starts an undecided migration of the slots to another shard. It has no effect unless the shard owns all of them. */
 export interface Start extends Span {
   readonly op: 'start';
   readonly number: number;
   readonly to: string;
 }
 
-/** They have moved (`release`), or stay (`abort`): the first decides. Or the target knows it (`forget`). */
+/**
+ * `release` gives up the slots and `abort` keeps them; the first of the two is final. `forget` records that the target
+ * has acknowledged the decision.
+ */
 export interface Verdict {
   readonly op: 'release' | 'abort' | 'forget';
   readonly number: number;
 }
 
-/** Keys of these slots will come from another shard. Void when this one owns any of them, or is retired. */
+/** Starts importing these slots from another shard. It has no effect if this shard owns any of them or is retired. */
 export interface Import extends Span {
   readonly op: 'import';
   readonly from: string;
   readonly number: number;
-  /** The highest at which the source owns any of them. */
+  /** The highest epoch at which the source owns any of the slots. */
   readonly epoch: number;
 }
 
-/** All keys are here: what becomes of them the source alone decides. */
+/** Records that all keys have arrived. From now on, only the source decides the outcome. */
 export interface Prepared {
   readonly op: 'prepared';
   readonly from: string;
   readonly number: number;
-  /** The time of the source: what has expired there is not to come back. */
+  /** The source's shard time. Keys that have expired on the source must not reappear on the target. */
   readonly shardTimeMs: number;
 }
 
-/** The slots are this shard's (`own`), or their keys are thrown away (`drop`). */
+/** Ends an import: the shard takes ownership of the slots (`own`) or discards their keys (`drop`). */
 export interface Outcome {
   readonly op: 'own' | 'drop';
   readonly from: string;
@@ -59,30 +62,30 @@ export interface Retire {
 }
 
 /**
- * The shard goes on with one member that was left (`#base/generation.ts`): what it owns by what the others have,
- * whatever this log says. Comes in an entry kind of its own.
+ * Sets the shard's slots after a forced recovery with one surviving member (`#base/generation.ts`). The slots are
+ * derived from the other shards' ownership and override this log. It uses a separate entry kind.
  */
 export interface Remainder {
   readonly op: 'remainder';
   readonly slots: readonly SlotRange[];
-  /** Of the next move; those with lower numbers are over, as far as this log does not know them. */
+  /** The number of the next migration. Lower numbers that this log does not know count as finished. */
   readonly number: number;
 }
 
 export type MoveEntry = Start | Verdict | Import | Prepared | Outcome | Retire | Remainder;
 
-/** Keys of an import: effects that make them, a part of what the source sends. */
+/** A part of the stream of effects that creates the keys of an import. */
 export interface Piece {
   readonly from: string;
   readonly number: number;
-  /** From 1. */
+  /** Numbered from 1. */
   readonly piece: number;
-  /** The effects end with this piece; else the next begins in the middle of one. */
+  /** True if the piece ends at an effect boundary. Otherwise the next piece continues the effect. */
   readonly isWhole: boolean;
   readonly bytes: Uint8Array;
 }
 
-/** The numbers are on disks for good. */
+/** The indexes are stored on disk and must never change. */
 const OPS = [
   'start',
   'release',
@@ -140,7 +143,7 @@ export function encodeMoveEntry(entry: MoveEntry): Uint8Array {
 export function decodeMoveEntry(payload: Uint8Array): MoveEntry {
   const reader = new ByteReader(payload);
   const op = OPS.at(reader.uint8());
-  invariant(op !== undefined, 'what a move entry says is known');
+  invariant(op !== undefined, 'a migration entry has a known operation');
   switch (op) {
     case 'start':
       return { op, number: reader.uint53(), ...readSpan(reader), to: reader.string() };

@@ -1,31 +1,32 @@
 /**
- * What the primaries of two shards say to each other about a move. Frames may be lost, come twice, late, or in another
- * order; each is said again until it is answered.
+ * Defines and encodes the frames that the primaries of two shards exchange during a slot migration. Frames may be lost,
+ * duplicated, delayed or reordered, so each is retransmitted until it is answered.
  *
- * | from the source | |
+ * | From the source | Meaning |
  * |---|---|
- * | `offer` | these slots are to move: may their keys come? |
- * | `piece` | a piece of the keys |
- * | `digest` | digest the keys when so many pieces are there: they will be compared |
- * | `prepare` | that were all: is the same there as here? |
- * | `verdict` | they have moved, or stay |
- * | `over` | the answer to `ask` when the move was forgotten |
+ * | `offer` | Requests to start sending the keys of these slots |
+ * | `piece` | A piece of the keys |
+ * | `digest` | Requests a digest once this many pieces have arrived |
+ * | `prepare` | All pieces were sent; compare key count and digest |
+ * | `verdict` | The slots were released, or the migration was aborted |
+ * | `over` | Answers `ask` if the migration has been forgotten |
  *
- * | from the target | |
+ * | From the target | Meaning |
  * |---|---|
- * | `taken` | so many pieces are committed; with 0 the answer to `offer` |
- * | `digesting`, `digested` | the answers to `digest`: not yet, with so many pieces here; done, of so many |
- * | `refused` | the move cannot go on, and why |
- * | `prepared` | all keys are here and committed |
- * | `ended` | the verdict is committed |
- * | `ask` | what became of the move? |
+ * | `taken` | This many pieces are committed; 0 accepts an `offer` |
+ * | `digesting` | Answers `digest`: in progress, with this many pieces |
+ * | `digested` | Answers `digest`: complete for this many pieces |
+ * | `refused` | The migration cannot continue, with the reason |
+ * | `prepared` | All keys have arrived and are committed |
+ * | `ended` | The outcome is committed |
+ * | `ask` | Requests the outcome of the migration |
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
 import { readSpan, type Span, writeSpan } from './entries.ts';
 
 interface Named {
-  /** The shard that gives the slots away, and the number that it gave the move. */
+  /** The source shard. Together with `number`, it identifies the migration. */
   readonly from: string;
   readonly number: number;
 }
@@ -33,7 +34,7 @@ interface Named {
 export interface Offer extends Named, Span {
   readonly type: 'offer';
   readonly epoch: number;
-  /** Functions of the source, for a shard that has no slots yet, and so was never given any; else empty. */
+  /** The source's function libraries if the target has no slots yet and so has never received any. Otherwise empty. */
   readonly libraries: Uint8Array;
 }
 
@@ -46,7 +47,7 @@ export interface PieceFrame extends Named {
 
 export interface Prepare extends Named {
   readonly type: 'prepare';
-  /** So many were sent. */
+  /** The number of pieces sent. */
   readonly pieces: number;
   readonly keys: number;
   readonly digest: string;

@@ -1,4 +1,4 @@
-/** What moving slots needs of its member. */
+/** Declares the interfaces through which slot migration uses its member. */
 import type { ByteWriter } from '#base/bytes.ts';
 import type { Ledger, MovingKeys } from './ledger.ts';
 import type { MoveFrame } from './frames.ts';
@@ -6,7 +6,7 @@ import type { MoveFrame } from './frames.ts';
 /** Copies slots as effects while they change (`#node/keyspace/transfer/slot-copy.ts`). */
 export interface Copy {
   readonly keys: number;
-  /** It gets no further while its slots are written to. */
+  /** True if the copy cannot progress while clients write to its slots. */
   readonly wantsQuiet: boolean;
   pass(bytes: Uint8Array, start: number, end: number): void;
   step(maxBytes: number): boolean;
@@ -23,7 +23,7 @@ export interface PrimaryKeys extends MovingKeys {
     digest(first: number, last: number): string;
     digestAhead(first: number, last: number): Digesting;
   };
-  /** Effects made since the last batch was closed. */
+  /** The effects produced since the last batch was closed. */
   readonly effects: ByteWriter;
   copySlots(first: number, last: number, out: ByteWriter): Copy;
   countKeysInSlot(slot: number): number;
@@ -36,38 +36,38 @@ export interface MoveHost {
   readonly shard: string;
   readonly ledger: Ledger;
   readonly keys: PrimaryKeys;
-  /** The last entry that is applied. */
+  /** The index of the last applied entry. */
   readonly appliedIndex: number;
-  /** Batches, as replies wait for them. */
+  /** Batch numbers, as used by pending replies. */
   readonly newestBatch: number;
   readonly committedBatch: number;
   readonly shardTimeMs: number;
-  /** All that is committed anywhere is applied here, and nobody else leads. */
+  /** Returns true if this member has applied all committed entries and no other member can be the leader. */
   isSure(): boolean;
-  /** Another checkpoint is due, or on its way. */
+  /** True if a checkpoint is due or in progress. */
   readonly checkpointIsDue: boolean;
-  /** Every member reads what the log says of moves. */
+  /** True if all members of the shard can read migration entries. */
   readonly mayBegin: boolean;
-  /** There is room for more keys. */
+  /** True if there is free memory for more keys. */
   readonly hasRoom: boolean;
-  /** Proposes what the ledger applies; its index, or 0 when nothing is taken now. */
+  /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   proposePiece(payload: Uint8Array): number;
-  /** Functions for a shard without slots, encoded; empty for others. */
+  /** Returns the encoded function libraries if `shard` has no slots, and an empty array otherwise. */
   librariesFor(shard: string): Uint8Array;
-  /** Takes them, if this shard has neither slots nor functions. */
+  /** Installs the libraries if this shard has neither slots nor functions. */
   takeLibraries(libraries: Uint8Array): void;
-  /** To the primary of a shard; false when none is known. */
+  /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */
   send(shard: string, frame: MoveFrame): boolean;
-  /** To the member that has said something. */
+  /** Replies to the member that sent a frame. */
   answer(memberId: string, frame: MoveFrame): void;
-  /** The shard that owns a slot, as gossip has it; '' when none is known. */
+  /** Returns the owner of `slot` according to gossip, or '' if none is known. */
   ownerOf(slot: number): string;
   owns(slot: number): boolean;
-  /** There is more to do as soon as clients have had their turn. */
+  /** Schedules another run after clients have been served. */
   wake(): void;
-  /** Commands that wait for a move are to be looked at again. */
+  /** Retries the commands that wait for a migration. */
   waitersMayGo(): void;
-  /** These slots are another shard's, which clients can be told now. */
+  /** Reports that another shard now owns these slots, so clients can be redirected. */
   moved(first: number, last: number): void;
 }

@@ -4,7 +4,7 @@ import { encodeMoveEntry, encodePiece, type MoveEntry } from './entries.ts';
 import { Ledger } from './ledger.ts';
 import { epochOf, ownsAll, withoutSpan, withSpan } from './spans.ts';
 
-/** A ledger whose keys only note what is done with them. */
+/** Creates a ledger with a fake keyspace that records each call. */
 function setUp(...ranges: SlotRange[]) {
   const owned = {
     ranges: ranges as readonly SlotRange[],
@@ -31,7 +31,7 @@ const IMPORT = { op: 'import', from: '0001', number: 1, first: 10, last: 19, epo
 const NAME = { from: '0001', number: 1 } as const;
 
 describe('at the source', () => {
-  test('slots are given away when that is decided, and not before', () => {
+  test('slots are given up only when the release is applied', () => {
     const { owned, done, ledger, apply } = setUp({ first: 0, last: 99, epoch: 3 });
     apply(START);
     expect([owned.ranges.length, done, ledger.leaving.get(1)?.epoch]).toEqual([1, [], 3]);
@@ -43,7 +43,7 @@ describe('at the source', () => {
     expect(done).toEqual(['give away 10-19']);
   });
 
-  test('the first decision counts', () => {
+  test('the first decision is final', () => {
     const { owned, done, ledger, apply } = setUp({ first: 0, last: 99, epoch: 3 });
     apply(START);
     apply({ op: 'abort', number: 1 });
@@ -51,7 +51,7 @@ describe('at the source', () => {
     expect([owned.ranges.length, done, ledger.leaving.get(1)?.verdict]).toEqual([1, [], 'aborted']);
   });
 
-  test('slots that it does not own, or that move already, do not start; the number is used up', () => {
+  test('a start for unowned or already migrating slots has no effect but consumes its number', () => {
     const { ledger, apply } = setUp(
       { first: 0, last: 15, epoch: 1 },
       { first: 30, last: 60, epoch: 1 },
@@ -63,7 +63,7 @@ describe('at the source', () => {
     expect([...ledger.leaving.keys()]).toEqual([2]);
   });
 
-  test('what is undecided is not forgotten', () => {
+  test('an undecided migration cannot be forgotten', () => {
     const { ledger, apply } = setUp({ first: 0, last: 99, epoch: 3 });
     apply(START);
     apply({ op: 'forget', number: 1 });
@@ -75,7 +75,7 @@ describe('at the source', () => {
 });
 
 describe('at the target', () => {
-  test('keys lie aside until the slots are its own, one epoch above', () => {
+  test('keys are staged until the shard owns the slots, at the next epoch', () => {
     const { owned, done, apply, ledger } = setUp({ first: 20, last: 29, epoch: 5 });
     apply(IMPORT);
     ledger.applyPiece(
@@ -88,7 +88,7 @@ describe('at the target', () => {
     expect(done).toEqual(['apply 7', 'take 10-19']);
   });
 
-  test('pieces count once, in order, and are applied when an effect is whole', () => {
+  test('pieces are accepted once and in order, and applied when their effects are complete', () => {
     const { done, apply, ledger } = setUp();
     apply(IMPORT);
     const give = (piece: number, isWhole: boolean): void =>
@@ -106,7 +106,7 @@ describe('at the target', () => {
     expect(done).toEqual(['apply 1,1,2,2', 'drop 10-19']);
   });
 
-  test('slots that it owns, or that come from elsewhere, do not come', () => {
+  test('an import of owned or already importing slots has no effect', () => {
     const { apply, ledger } = setUp({ first: 19, last: 29, epoch: 5 });
     apply(IMPORT);
     expect(ledger.coming.size).toBe(0);
@@ -115,7 +115,7 @@ describe('at the target', () => {
     expect([...ledger.coming.keys()]).toEqual(['0001/1']);
   });
 
-  test('a shard retires without slots only, and takes none then', () => {
+  test('only a shard without slots can retire, and it then accepts no imports', () => {
     const { owned, apply, ledger } = setUp({ first: 0, last: 5, epoch: 1 });
     apply({ op: 'retire' });
     expect(ledger.retired).toBe(false);
@@ -126,10 +126,10 @@ describe('at the target', () => {
   });
 });
 
-describe('of a shard that goes on with one member that was left', () => {
+describe('after a forced recovery with one member', () => {
   const slots = [{ first: 0, last: 59, epoch: 9 }];
 
-  test('it owns what it is said to, less what its log gave away; the keys follow', () => {
+  test('the shard owns the given slots except those it released, and drops the other keys', () => {
     const { owned, done, ledger, apply } = setUp({ first: 0, last: 99, epoch: 3 });
     apply(START);
     apply({ op: 'release', number: 1 });
@@ -141,11 +141,11 @@ describe('of a shard that goes on with one member that was left', () => {
     ]);
     expect(done).toEqual(['give away 10-19', 'give away 60-99']);
     expect(ledger.nextNumber).toBe(1000);
-    // the other shard has yet to hear what became of these
+    // The target has not yet been informed of these outcomes.
     expect([...ledger.leaving.keys()]).toEqual([1, 2]);
   });
 
-  test('what was coming is its own, unless another has it', () => {
+  test('an import is kept if the shard is given all its slots, and dropped otherwise', () => {
     const { owned, done, ledger, apply } = setUp({ first: 0, last: 9, epoch: 3 });
     apply(IMPORT);
     apply({ op: 'prepared', ...NAME, shardTimeMs: 1 });
@@ -156,7 +156,7 @@ describe('of a shard that goes on with one member that was left', () => {
   });
 });
 
-test('a snapshot has the moves that are not forgotten', () => {
+test('a snapshot contains the migrations that are not forgotten', () => {
   const { ledger, apply } = setUp({ first: 0, last: 99, epoch: 3 });
   expect(ledger.encode().length).toBe(0);
   apply(START);
@@ -168,7 +168,7 @@ test('a snapshot has the moves that are not forgotten', () => {
   expect(other.nextNumber).toBe(3);
 });
 
-test('ranges lose and gain slots', () => {
+test('slots can be removed from and added to ranges', () => {
   const ranges = [
     { first: 0, last: 9, epoch: 1 },
     { first: 10, last: 20, epoch: 2 },

@@ -1,11 +1,11 @@
 /**
- * Slots that move, as the log of this shard has them: the same on all members, changed by entries alone, when they are
- * applied. It changes what the shard owns, and has the keys follow.
+ * Holds the replicated state of a shard's slot migrations. Only applied log entries change it, so it is the same on all
+ * members. It updates the shard's slots and adds or removes their keys.
  *
  * Invariants:
- * - a slot belongs to one undecided or untold move at most;
- * - keys that come from elsewhere lie aside, and are no keys of this shard, until it owns their slots;
- * - of a move that it gave slots away by, the first decision in the log counts.
+ * - A slot belongs to at most one migration that is undecided or whose outcome is unacknowledged.
+ * - Imported keys are staged, and are not part of the keyspace, until the shard owns their slots.
+ * - For an export, the first decision in the log is final.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
@@ -29,7 +29,7 @@ import { epochOf, ownsAll, ownsAny, withoutSpan, withSpan } from './spans.ts';
 export interface OwnedSlots {
   /** Ascending and disjoint. */
   readonly ranges: readonly SlotRange[];
-  /** The shard takes no slots any more. */
+  /** True if the shard no longer accepts slots. */
   retired: boolean;
   apply(ranges: readonly SlotRange[]): void;
 }
@@ -44,7 +44,7 @@ export interface MovingKeys {
   dropSlots(first: number, last: number): void;
 }
 
-/** Slots that go, or went, to another shard. */
+/** An export of slots to another shard, in progress or decided. */
 export interface Leaving extends Span {
   readonly number: number;
   readonly to: string;
@@ -52,14 +52,14 @@ export interface Leaving extends Span {
   readonly verdict: 'undecided' | 'released' | 'aborted';
 }
 
-/** Slots that come from another shard. */
+/** An import of slots from another shard. */
 export interface Coming extends Span {
   readonly from: string;
   readonly number: number;
   readonly epoch: number;
-  /** So many pieces of its keys are here. */
+  /** The number of pieces applied. */
   readonly pieces: number;
-  /** The source's time when all of them were; 0 before. */
+  /** The source's shard time when the import was prepared, or 0 before that. */
   readonly preparedMs: number;
 }
 
@@ -70,11 +70,11 @@ export class Ledger {
   readonly leaving = new Map<number, Leaving>();
   /** By source and number: {@link comingName}. */
   readonly coming = new Map<string, Coming>();
-  /** Of the next move that this shard gives slots away by. */
+  /** The number of this shard's next export. */
   nextNumber = 1;
   readonly #owned: OwnedSlots;
   readonly #keys: MovingKeys | null;
-  /** What has come of pieces that end in the middle of an effect. */
+  /** Buffered pieces that end in the middle of an effect. */
   readonly #parts = new Map<string, ByteWriter>();
 
   /** @param keys null on a log member. */
@@ -87,7 +87,7 @@ export class Ledger {
     return this.#owned.retired;
   }
 
-  /** Nothing has moved, up to where the log was applied. */
+  /** Resets the ledger to the state without any migrations. */
   forget(): void {
     this.leaving.clear();
     this.coming.clear();
@@ -96,7 +96,7 @@ export class Ledger {
     this.#owned.retired = false;
   }
 
-  /** Applies an entry about a move; the time that the shard's must not be behind from now on, or 0. */
+  /** Applies a migration entry. Returns a new lower bound for the shard time, or 0. */
   apply(payload: Uint8Array): number {
     const entry = decodeMoveEntry(payload);
     switch (entry.op) {
@@ -128,7 +128,7 @@ export class Ledger {
     }
   }
 
-  /** Applies an entry with a piece of the keys that come. */
+  /** Applies an entry that contains a piece of imported keys. */
   applyPiece(payload: Uint8Array): void {
     const { from, number, piece, isWhole, bytes } = decodePiece(payload);
     const name = comingName(from, number);
@@ -152,9 +152,9 @@ export class Ledger {
     this.#parts.delete(name);
   }
 
-  /** What a snapshot has to say; empty when nothing ever moved. */
+  /** Encodes the state for a snapshot. The result is empty if the shard has never exported slots and is not retired. */
   encode(): Uint8Array {
-    invariant(this.coming.size === 0, 'there is no snapshot while keys lie aside');
+    invariant(this.coming.size === 0, 'no snapshot is created while keys are staged');
     if (this.nextNumber === 1 && !this.#owned.retired) return new Uint8Array(0);
     const writer = new ByteWriter(64);
     writer.uint53(this.nextNumber);
@@ -170,7 +170,7 @@ export class Ledger {
     return writer.copy();
   }
 
-  /** Takes what {@link encode} gave. */
+  /** Restores the state from the result of {@link encode}. */
   load(bytes: Uint8Array): void {
     this.forget();
     if (bytes.length === 0) return;
@@ -196,7 +196,7 @@ export class Ledger {
     this.leaving.set(number, { number, first, last, to, epoch, verdict: 'undecided' });
   }
 
-  /** Does an undecided move have one of these slots? */
+  /** Returns true if an undecided export includes any of these slots. */
   #isLeaving(first: number, last: number): boolean {
     for (const { verdict, ...other } of this.leaving.values()) {
       if (verdict === 'undecided' && other.first <= last && first <= other.last) return true;
@@ -236,8 +236,8 @@ export class Ledger {
   }
 
   /**
-   * Of a shard that lost members with a part of its log. Slots whose release is in this log belong to who took them,
-   * even if nobody says so yet; what was coming is this shard's if it is nobody else's.
+   * Applies a forced recovery, in which part of the log may have been lost. Slots released in this log belong to their
+   * target, even if it does not claim them yet. An import is kept if no other shard owns its slots.
    */
   #goOn({ number, slots }: Remainder): void {
     let owned = [...slots];
@@ -270,14 +270,14 @@ export class Ledger {
       this.#keys?.aside.drop(first, last);
       return 0;
     }
-    invariant(preparedMs !== 0, 'a shard owns slots of which it has all keys');
+    invariant(preparedMs !== 0, 'an import is prepared before the shard owns its slots');
     this.#keys?.aside.take(first, last);
     this.#owned.apply(withSpan(this.#owned.ranges, { first, last, epoch: epoch + 1 }));
     return preparedMs;
   }
 }
 
-/** How a move is called at its target. */
+/** Returns the key that identifies a migration at its target. */
 export function comingName(from: string, number: number): string {
   return `${from}/${number}`;
 }

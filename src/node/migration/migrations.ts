@@ -1,9 +1,9 @@
 /**
- * Slots that move between this shard and others, at its primary. A goal says which slots are to go where; they go in
- * slices, one after the other (slot-export.ts). What comes from others is taken by slot-imports.ts.
+ * Drives slot migrations on a shard's primary. A goal lists which slots go to which shard. They are exported in slices,
+ * one at a time (slot-export.ts); slot-imports.ts handles incoming slots.
  *
- * The log decides (ledger.ts); all that is here is lost with the primary, and the next one goes on from the log: it
- * keeps the slots whose move is undecided, and tells the others what became of theirs.
+ * Only the log is durable (ledger.ts). The state here is lost on a failover, and the next primary continues from the
+ * log: it aborts undecided exports and sends the outcomes to their targets.
  */
 import { generationOf } from '#base/generation.ts';
 import { Arrivals } from './slot-imports.ts';
@@ -14,12 +14,12 @@ import type { MoveHost } from './host.ts';
 import type { Leaving } from './ledger.ts';
 import { SAID_AGAIN_MS } from './timing.ts';
 
-/** A slice has so many keys, or slots, at most; a slot goes whole. */
+/** The maximum size of a slice in keys and in slots. A slot is never split. */
 const SLICE_KEYS = 5000;
 const SLICE_SLOTS = 512;
-/** After a failure. */
+/** The delay before retrying after a failure. */
 const PAUSE_MS = 1000;
-/** For so long clients are not told of a new owner that does not say that it is. */
+/** The longest time that redirects are delayed while the new owner has not announced its ownership. */
 const LONGEST_WAIT_MS = 2000;
 
 export interface Goal {
@@ -28,11 +28,11 @@ export interface Goal {
   readonly slots: readonly (readonly [number, number])[];
 }
 
-/** As the admin API tells it. */
+/** The migration status that the admin API returns. */
 export interface MovesStatus {
-  /** Of what the goal names, so many are still here. */
+  /** The number of slots in the goal that this shard still owns. */
   readonly slotsToGo: number;
-  /** The range that moves now, with what was copied of it. */
+  /** The slice being exported and its progress. */
   readonly moving: {
     readonly slots: readonly [number, number];
     readonly to: string;
@@ -40,26 +40,26 @@ export interface MovesStatus {
     readonly bytes: number;
     readonly state: 'copying' | 'deciding';
   } | null;
-  /** Slots that are coming from other shards at this moment. */
+  /** The number of slots being imported. */
   readonly importing: number;
   readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
 }
 
-/** A verdict that the other shard has to hear of. */
+/** The delivery state of a decision that the target must acknowledge. */
 interface Telling {
   saidMs: number;
-  /** The entry that forgets the move; 0: the other shard has not confirmed it. */
+  /** The log index of the `forget` (or `abort`) entry proposed for the migration, or 0 if there is none. */
   forgetIndex: number;
 }
 
-/** Slots that were given away, of which clients are not told yet. */
+/** Released slots for which clients are not redirected yet. */
 interface Gone extends Span {
   readonly to: string;
   readonly sinceMs: number;
 }
 
 export class Moves {
-  /** There is something to do, or to wait for: asked before each command. */
+  /** True if a migration has work to do or is waiting. Checked before each command. */
   active = false;
   readonly #host: MoveHost;
   readonly #arrivals: Arrivals;
@@ -74,13 +74,13 @@ export class Moves {
     this.#arrivals = new Arrivals(host);
   }
 
-  /** Which slots are to go where, as far as they are here; in the place of what was said before. */
+  /** Replaces the goal. Slots that this shard does not own are ignored. */
   setGoal(goal: readonly Goal[]): void {
     this.#goal = goal;
     this.active = true;
   }
 
-  /** This member leads no more, or begins to: what it did as a primary before says nothing now. */
+  /** Discards all volatile state when this member gains or loses leadership. */
   forget(): void {
     this.#goal = [];
     this.#departure = null;
@@ -91,12 +91,12 @@ export class Moves {
     this.#host.waitersMayGo();
   }
 
-  /** No checkpoint may be proposed: keys lie aside, or are about to. */
+  /** True if no checkpoint may be proposed, because keys are staged or about to be. */
   get holdsCheckpoint(): boolean {
     return this.#host.ledger.coming.size > 0 || this.#arrivals.beginsOne;
   }
 
-  /** Does a command on this slot, or on none (-1), have to wait? Only to be asked while {@link active}. */
+  /** Returns true if a command on `slot` (-1 for no slot) must wait. Call it only while {@link active}. */
   parks(slot: number, isWrite: boolean): boolean {
     const departure = this.#departure;
     if (departure?.holds === true && (isWrite || departure.holdsAll)) {
@@ -111,19 +111,19 @@ export class Moves {
     return false;
   }
 
-  /** Keys may not go now though no command deletes them. */
+  /** True while no key may expire or be evicted. */
   get keepsKeys(): boolean {
     return this.#departure?.holdsAll ?? false;
   }
 
-  /** Keys may become this shard's at any moment: a FLUSHALL is not to come between. */
+  /** True if staged keys may join the keyspace at any moment. FLUSHALL must wait until they have. */
   get #isAboutToOwn(): boolean {
     for (const { preparedMs } of this.#host.ledger.coming.values())
       if (preparedMs !== 0) return true;
     return false;
   }
 
-  /** The open batch is about to be closed. */
+  /** Called just before the open batch is closed. */
   pass(): void {
     this.#departure?.pass();
   }
@@ -132,7 +132,7 @@ export class Moves {
     this.#departure?.batchClosed();
   }
 
-  /** A frame from the primary of another shard. Throws `TruncatedError`. */
+  /** Handles a frame from the primary of another shard. Throws `TruncatedError`. */
   receive(fromMemberId: string, bytes: Uint8Array, nowMs: number): void {
     const frame = decodeFrame(bytes);
     if (frame === null) return;
@@ -148,7 +148,7 @@ export class Moves {
     }
   }
 
-  /** Does what can be done now; between units, while this member serves as the primary. */
+  /** Advances all migrations. Called between execution units while this member is the primary. */
   run(nowMs: number): void {
     const { ledger } = this.#host;
     this.#arrivals.run(nowMs);
@@ -204,7 +204,7 @@ export class Moves {
     };
   }
 
-  /** One that this primary has not begun is over; of what was decided the other shard has to know. */
+  /** Aborts an undecided export that this primary did not start, or sends a decided export's outcome to its target. */
   #follow({ number, first, last, to, verdict }: Leaving, nowMs: number): void {
     if (verdict === 'undecided') {
       if (number === this.#departure?.number) return;
@@ -224,7 +224,7 @@ export class Moves {
     this.#host.send(to, { type: 'verdict', from: this.#host.shard, number, released });
   }
 
-  /** Another primary had begun it. */
+  /** Aborts an export that an earlier primary started. */
   #abandon(number: number): void {
     const telling = this.#telling.get(number);
     if (telling !== undefined && telling.forgetIndex > this.#host.appliedIndex) return;
@@ -241,7 +241,7 @@ export class Moves {
       return;
     }
     if (number >= ledger.nextNumber || !this.#host.isSure()) return;
-    // one that was begun by members that are lost, and that this log does not know
+    // Members lost in a forced recovery may have started a migration that this log does not know.
     const isLost = generationOf(number) < generationOf(ledger.nextNumber);
     if (isLost) this.#host.answer(asker, { type: 'verdict', from: shard, number, released: false });
     else this.#host.answer(asker, { type: 'over', from: shard, number });
@@ -261,7 +261,7 @@ export class Moves {
     if (failure !== '') this.#failure = { reason: failure, atMs: nowMs };
   }
 
-  /** Clients are sent on when they can be told where: the new owner says that it is. */
+  /** Starts redirecting clients once the new owner has announced its ownership, or after a timeout. */
   #letGo(nowMs: number): void {
     const still: Gone[] = [];
     const arrived: Gone[] = [];

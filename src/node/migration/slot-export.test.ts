@@ -4,7 +4,7 @@ import { testHost } from './testing/host.ts';
 
 const NAME = { from: '0002', number: 1 } as const;
 
-test('a move is not given up while either end digests, and reads go on; then it has two seconds', () => {
+test('while either shard is digesting, reads continue and the two-second timeout does not start', () => {
   let isDigested = true;
   const { host, apply, proposed } = testHost(true, { step: () => isDigested });
   const departure = new Departure(host, { first: 0, last: 9, to: '0001' }, 0);

@@ -1,17 +1,17 @@
 /**
- * One range of slots on its way to another shard, at the primary that sends it. It ends with a verdict in this shard's
- * log, and with this primary: the next one finds what is undecided, and keeps the slots.
+ * Exports one range of slots to another shard; it runs on the source primary. The export ends with a decision in this
+ * shard's log. It does not survive a failover: the next primary aborts it if it is undecided.
  *
  *     starting → offering → copying → settling → deciding → over
  *
- * Keys are copied while clients write to them. What they write to a key that was copied already is sent behind it; so
- * what has arrived there is at any time what these keys were here at one moment. In the end writes to the slots are
- * held back until the verdict is applied, and reads too once the target was asked whether it has the same: a key whose
- * time ends then is gone for nobody who has not the later time of the other shard.
+ * Keys are copied while clients write to them. Writes to a key that has been copied are forwarded after it, so the
+ * target always holds a state that those keys had on the source at one point in time. At the end, writes to the slots
+ * are held until the decision is applied. Reads are also held once `prepare` is sent, so that no client sees a key
+ * expire here and then reappear on a target whose clock is behind.
  *
- * Both ends digest the keys before writes are held back, and after that what has changed meanwhile (digest-round.ts).
+ * Both shards compute the digest before writes are held, and afterwards only for what has changed (digest-round.ts).
  *
- * Nothing leaves before the batch is committed that it is from.
+ * No data is sent before the batch that produced it is committed.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
@@ -24,19 +24,19 @@ import { SAID_AGAIN_MS } from './timing.ts';
 
 /** Bytes of keys that are copied at a time. */
 const LOAD_BYTES = 256 * 1024;
-/** Longest piece. */
+/** The maximum size of a piece. */
 const PIECE_BYTES = 128 * 1024;
-/** Nothing is copied while the target has more than this to commit. */
+/** Copying pauses while the target has more than this many bytes to commit. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
-/** Clients write faster than that is taken there. */
+/** The export aborts above this backlog, because clients write faster than the target commits. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
-/** Writes are held back when no more than this is on its way. */
+/** Writes are held once the backlog is at most this size. */
 const NEARLY_THERE_BYTES = 256 * 1024;
-/** They are held back for no longer before it is given up, counted from when the keys are digested. */
+/** The export aborts if writes are held for longer than this after digesting has finished. */
 const LONGEST_HOLD_MS = 2000;
-/** The same while a large value is copied that changes all the time. */
+/** The same limit while writes are held to copy a large value that keeps changing. */
 const LONGEST_QUIET_MS = 5000;
-/** The target does not answer. */
+/** The export aborts if the target does not respond for this long. */
 const LONGEST_SILENCE_MS = 10_000;
 
 type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'over';
@@ -44,7 +44,7 @@ type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'ov
 interface SentPiece {
   readonly piece: number;
   readonly isWhole: boolean;
-  /** It leaves when this batch is committed. */
+  /** The piece is sent once this batch is committed. */
   readonly batch: number;
   readonly bytes: Uint8Array;
 }
@@ -57,32 +57,32 @@ export class Departure {
   readonly order: Order;
   readonly number: number;
   phase: Phase = 'starting';
-  /** Writes to the slots wait, and those that name none. */
+  /** True while writes to the slots, and writes without a slot, must wait. */
   holds = false;
-  /** Why the slots stay; '' while it is not known, or they do not. */
+  /** The reason why the export failed, or '' if it has not failed. */
   failure = '';
   /** Bytes of keys sent, or about to be. */
   bytes = 0;
   readonly #host: MoveHost;
-  /** The entry that is waited for; 0: it is not proposed yet. */
+  /** The log index of the awaited entry, or 0 if it has not been proposed yet. */
   #index = 0;
   #copy: Copy | null = null;
   #isCopied = false;
   readonly #out = new ByteWriter();
-  /** Effects of the open batch up to here have been looked at. */
+  /** The offset up to which the open batch's effects have been passed to the copy. */
   #passed = 0;
-  /** What the target has not committed yet, the first {@link #sent} of it sent. */
+  /** Pieces that the target has not committed yet. The first {@link #sent} of them have been sent. */
   #pieces: SentPiece[] = [];
   #sent = 0;
   #waitingBytes = 0;
   #nextPiece = 1;
   readonly #throttle = new Throttle();
   #saidMs = Number.NEGATIVE_INFINITY;
-  /** When pieces were taken last, or the first was sent of those that are on their way. */
+  /** The time of the last acknowledgment, or at which the first piece in flight was sent. */
   #takenMs = 0;
   #heardMs: number;
   #heldMs = 0;
-  /** That of this phase. */
+  /** The digest round of the current phase. */
   #round: DigestRound | null = null;
   #isPrepared = false;
 
@@ -93,7 +93,7 @@ export class Departure {
     this.#heardMs = nowMs;
   }
 
-  /** Nobody may look at the keys any more, nor delete them: the target has them as they are now. */
+  /** True while the keys may be neither read nor deleted, because the target must keep an identical copy. */
   get holdsAll(): boolean {
     return this.holds && this.#isPrepared;
   }
@@ -102,7 +102,9 @@ export class Departure {
     return this.#copy?.keys ?? 0;
   }
 
-  /** Effects were made since the last call, and the open batch is about to be closed, or keys to be copied. */
+  /**
+   * Forwards the effects produced since the last call. Called before the open batch is closed or more keys are copied.
+   */
   pass(): void {
     const copy = this.#copy;
     if (copy === null || this.phase === 'deciding') return;
@@ -114,12 +116,12 @@ export class Departure {
     this.#passed = effects.length;
   }
 
-  /** The open batch was closed: effects are counted from 0 again. */
+  /** Resets the effect offset after the open batch has been closed. */
   batchClosed(): void {
     this.#passed = 0;
   }
 
-  /** Does what can be done now; between units, never while one runs. */
+  /** Advances the export. Must be called between execution units. */
   run(nowMs: number): void {
     switch (this.phase) {
       case 'starting':
@@ -158,7 +160,7 @@ export class Departure {
     this.#judge(nowMs);
   }
 
-  /** The target has said something about this move. */
+  /** Handles a frame from the target. */
   heard(frame: MoveFrame, nowMs: number): void {
     this.#heardMs = nowMs;
     this.#round?.heard(frame, nowMs);
@@ -186,7 +188,7 @@ export class Departure {
     }
     if (appliedIndex < this.#index) return;
     this.phase = ledger.leaving.has(number) ? 'offering' : 'over';
-    if (this.phase === 'over') this.failure = 'the slots are not all here any more';
+    if (this.phase === 'over') this.failure = 'the shard no longer owns all of the slots';
   }
 
   #begin(): void {
@@ -200,7 +202,7 @@ export class Departure {
   #copyOn(nowMs: number): void {
     const copy = this.#copy;
     if (copy === null || this.#isCopied || this.#waitingBytes > WINDOW_BYTES) return;
-    // while writes wait for it, the sooner the better
+    // Skip the throttle while writes are held.
     if (!this.holds && !this.#throttle.allows(nowMs)) return;
     this.#isCopied = copy.step(LOAD_BYTES);
     this.#cut();
@@ -208,7 +210,7 @@ export class Departure {
     if (copy.wantsQuiet && !this.holds) this.#hold(nowMs);
   }
 
-  /** Makes pieces of what has been written; they leave with the newest batch that they may be from. */
+  /** Splits the output into pieces and tags them with the newest batch that they may depend on. */
   #cut(): void {
     const out = this.#out;
     const batch = this.#host.newestBatch;
@@ -225,7 +227,7 @@ export class Departure {
 
   #sendPieces(nowMs: number): void {
     const { committedBatch } = this.#host;
-    // nothing was taken for a while: what was sent may be lost
+    // Retransmit if no piece has been acknowledged for a while.
     if (this.#sent > 0 && nowMs - this.#takenMs > SAID_AGAIN_MS) this.#sent = 0;
     while (this.#sent < this.#pieces.length) {
       const { piece, isWhole, batch, bytes } = this.#pieces[this.#sent];
@@ -260,12 +262,12 @@ export class Departure {
     this.#round = null;
     this.#hold(nowMs);
     this.phase = 'settling';
-    // when no piece is on its way, nothing else comes before the next tick
+    // With no piece in flight, nothing else would trigger a run before the next tick.
     this.#host.wake();
     this.#saidMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Goes on with the round of this phase. */
+  /** Advances the digest round of the current phase. Returns true when it is complete. */
   #isDigested(nowMs: number): boolean {
     const { first, last, to } = this.order;
     this.#round ??= new DigestRound(this.#host, this.#host.keys.digestAhead(first, last), to, {
@@ -278,7 +280,7 @@ export class Departure {
     return isDone;
   }
 
-  /** All is there: asks whether it is the same. */
+  /** Sends `prepare` once the target has committed all pieces. */
   #prepareWhenLevel(nowMs: number): void {
     if (!(this.#isPrepared || this.#isDigested(nowMs)) || this.#pieces.length > 0) return;
     const { first, last } = this.order;
@@ -322,11 +324,11 @@ export class Departure {
     const { to } = this.order;
     const longestMs = this.phase === 'settling' ? LONGEST_HOLD_MS : LONGEST_QUIET_MS;
     if (this.holds && nowMs - this.#heldMs > longestMs) {
-      this.#giveUp(`shard ${to} took too long to take over`);
+      this.#giveUp(`timed out waiting for shard ${to} to take over the slots`);
     } else if (this.#waitingBytes > MOST_WAITING_BYTES) {
-      this.#giveUp(`clients write faster than shard ${to} can follow`);
+      this.#giveUp(`clients write faster than shard ${to} can import`);
     } else if (nowMs - this.#heardMs > LONGEST_SILENCE_MS) {
-      this.#giveUp(`shard ${to} does not answer`);
+      this.#giveUp(`shard ${to} does not respond`);
     }
   }
 

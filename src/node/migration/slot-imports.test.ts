@@ -5,7 +5,7 @@ import { testHost } from './testing/host.ts';
 const NAME = { from: '0001', number: 1 } as const;
 const IMPORT = { op: 'import', ...NAME, first: 10, last: 19, epoch: 4 } as const;
 
-/** A target whose proposals are applied by the test, and which is sure to lead, or not. */
+/** Creates a target whose proposals the test applies. `isSure` sets whether its leadership is confirmed. */
 function setUp(isSure: boolean) {
   const { host, ...rest } = testHost(isSure);
   return { arrivals: new Arrivals(host), ...rest };
@@ -14,13 +14,13 @@ function setUp(isSure: boolean) {
 test.each([
   [true, [{ type: 'ended', ...NAME }]],
   [false, []],
-])('that a move has ended says only who is sure to lead: %s', (isSure, said) => {
+])('`ended` is sent only if leadership is confirmed: %s', (isSure, said) => {
   const { arrivals, sent } = setUp(isSure);
   arrivals.heard({ type: 'verdict', ...NAME, released: true }, 0);
   expect(sent).toEqual(said);
 });
 
-test('keys of which not all are here are given up when the source has forgotten them, or is silent for long', () => {
+test('an incomplete import is dropped if the source has forgotten it or stays silent', () => {
   const forgotten = setUp(true);
   forgotten.apply(IMPORT);
   forgotten.arrivals.heard({ type: 'over', ...NAME }, 0);
@@ -35,7 +35,7 @@ test('keys of which not all are here are given up when the source has forgotten 
   expect(silent.proposed).toEqual([{ op: 'drop', ...NAME }]);
 });
 
-test('what is prepared waits for the word of its source, for ever', () => {
+test('a prepared import waits indefinitely for the decision of the source', () => {
   const { arrivals, apply, proposed } = setUp(true);
   apply(IMPORT);
   apply({ op: 'prepared', ...NAME, shardTimeMs: 5 });
@@ -47,7 +47,7 @@ test('what is prepared waits for the word of its source, for ever', () => {
   expect(proposed).toEqual([{ op: 'own', ...NAME }]);
 });
 
-test('pieces that are far ahead take no room from those whose turn is near', () => {
+test('pieces that are far ahead do not displace the next pieces from the reorder buffer', () => {
   const { host, apply } = testHost(true);
   let proposed = 0;
   const arrivals = new Arrivals({ ...host, proposePiece: () => ++proposed });

@@ -1,6 +1,6 @@
 /**
- * Slots that come from other shards, at the primary that takes them. What it has said is in the log, so another primary
- * goes on from there; only the source decides, and is asked until it has.
+ * Imports slots from other shards; it runs on the target primary. Everything that it has confirmed is in the log, so a
+ * new primary can continue the import. Only the source decides the outcome, and the target keeps asking until it has.
  */
 import { comingName, type Coming } from './ledger.ts';
 import { digestOn } from './digest-round.ts';
@@ -9,34 +9,36 @@ import type { Digests, MoveFrame, Offer, PieceFrame, Prepare, VerdictFrame } fro
 import type { Digesting, MoveHost } from './host.ts';
 import { SAID_AGAIN_MS } from './timing.ts';
 
-/** Nothing was heard of a move for so long: its source is asked. */
+/** The target sends `ask` after the source has been silent for this long. */
 const QUIET_MS = 500;
-/** The source is gone: keys of which not all are here are given up, since no snapshot is made while they lie aside. */
+/**
+ * An incomplete import is dropped after the source has been silent for this long, because staged keys block snapshots.
+ */
 const LONGEST_SILENCE_MS = 30_000;
 
-/** Pieces that came before their turn, as when one before them was lost, are kept: of the next so many. */
+/** The size of the reorder window, in pieces. Pieces arrive early if an earlier one was lost. */
 const MOST_EARLY = 256;
 
-/** What this primary has done about a move and the log does not say. */
+/** This primary's volatile state for one import. */
 interface Progress {
   readonly from: string;
   readonly number: number;
   /** The newest piece that was proposed. */
   proposed: number;
-  /** Later ones that have come, by number. */
+  /** Pieces that arrived out of order, by number. */
   readonly early: Map<number, Uint8Array>;
-  /** The last that the source was told of; -1: not even that the move goes on. */
+  /** The piece count last reported to the source, or -1 if none has been reported. */
   told: number;
   toldPrepared: boolean;
-  /** The keys are digested when so many pieces are here; null when that is done. */
+  /** Digesting starts once this many pieces are applied. `digesting` is null when it has finished. */
   digestAt: number;
   digesting: Digesting | null;
-  /** What was proposed last, besides pieces, and is not applied yet; 0: nothing. */
+  /** The log index of the last entry proposed other than a piece, or 0. */
   index: number;
-  /** That was the end of the move, of which the source is waiting to hear. */
+  /** True if that entry ends the import, so the source is waiting for `ended`. */
   isEnd: boolean;
   heardMs: number;
-  /** When it was asked last, if that was after {@link heardMs}. */
+  /** The time at which `ask` was last sent. */
   askedMs: number;
 }
 
@@ -48,12 +50,12 @@ export class Arrivals {
     this.#host = host;
   }
 
-  /** Another leads, or led. */
+  /** Discards the volatile state after a leadership change. */
   forget(): void {
     this.#progress.clear();
   }
 
-  /** An import is proposed, and not known to be void: no checkpoint may come behind it. */
+  /** True while a proposed import entry has not been applied. No checkpoint may be proposed after it. */
   get beginsOne(): boolean {
     const { appliedIndex } = this.#host;
     for (const { index } of this.#progress.values()) if (index > appliedIndex) return true;
@@ -87,7 +89,7 @@ export class Arrivals {
     }
   }
 
-  /** Tells the sources how far their moves are, and asks those that are silent. */
+  /** Reports progress to each source, and sends `ask` to sources that are silent. */
   run(nowMs: number): void {
     const { ledger, appliedIndex } = this.#host;
     for (const [name, { index, isEnd, from, number }] of this.#progress) {
@@ -115,7 +117,7 @@ export class Arrivals {
       if (silentMs < QUIET_MS || nowMs - progress.askedMs < SAID_AGAIN_MS) continue;
       progress.askedMs = nowMs;
       this.#host.send(from, { type: 'ask', from, number });
-      // it has not released them: that takes the word that all are here
+      // Dropping is safe, because the source cannot release the slots without `prepared`.
       if (preparedMs === 0 && silentMs > LONGEST_SILENCE_MS) this.#end(name, coming, 'drop', nowMs);
     }
   }
@@ -139,19 +141,19 @@ export class Arrivals {
     }
     if (progress !== undefined && progress.index > appliedIndex) return;
     if (progress !== undefined) {
-      this.#refuse(from, number, 'the slots are owned, or come from elsewhere');
+      this.#refuse(from, number, 'the target shard already owns or is importing the slots');
       this.#progress.delete(name);
       return;
     }
     let reason = '';
-    if (ledger.retired) reason = 'the shard takes no slots any more';
-    else if (!mayBegin) reason = 'members of an older version are in the shard';
-    else if (!hasRoom) reason = 'the shard has no room for more keys';
+    if (ledger.retired) reason = 'the target shard is retired';
+    else if (!mayBegin) reason = 'the target shard has members of an older version';
+    else if (!hasRoom) reason = 'the target shard has no free memory for more keys';
     if (reason !== '') {
       this.#refuse(from, number, reason);
       return;
     }
-    // it is made before: no checkpoint comes between an import and its end
+    // A due checkpoint goes first, because none may be proposed during an import.
     if (checkpointIsDue) return;
     this.#host.takeLibraries(libraries);
     const begun = newProgress(from, number, 0, nowMs);
@@ -164,7 +166,7 @@ export class Arrivals {
     const coming = this.#host.ledger.coming.get(name);
     if (coming === undefined || coming.preparedMs !== 0) return;
     const progress = this.#progressOf(name, coming, nowMs);
-    // it is sent again from the last that was committed
+    // The source is retransmitting committed pieces, so report the progress again.
     if (piece <= coming.pieces) progress.told = -1;
     const { early } = progress;
     if (piece <= progress.proposed || piece > progress.proposed + MOST_EARLY) return;
@@ -208,7 +210,7 @@ export class Arrivals {
       keys.aside.count(first, last) !== frame.keys ||
       keys.aside.digest(first, last) !== frame.digest
     ) {
-      this.#refuse(from, number, 'the keys that have come are not those that were sent');
+      this.#refuse(from, number, 'the imported keys do not match the keys on the source shard');
       return;
     }
     const { shardTimeMs } = frame;
@@ -227,7 +229,7 @@ export class Arrivals {
     this.#end(name, coming, released ? 'own' : 'drop', nowMs);
   }
 
-  /** The source has forgotten the move, as it does when this shard has ended it: an offer came late. */
+  /** Handles `over`: the source has already forgotten the migration, so this import came from a delayed offer. */
   #over(name: string, nowMs: number): void {
     const coming = this.#host.ledger.coming.get(name);
     if (coming?.preparedMs === 0) this.#end(name, coming, 'drop', nowMs);
@@ -242,7 +244,7 @@ export class Arrivals {
   }
 
   #ended(from: string, number: number): void {
-    // who does not lead any more may not know of the move
+    // A deposed primary may never have learned of the migration.
     if (this.#host.isSure()) this.#host.send(from, { type: 'ended', from, number });
   }
 

@@ -1,7 +1,7 @@
-/** Ranges of slots with their epochs, ascending and disjoint: what is left, or added, when some move. */
+/** Queries and updates ascending, disjoint lists of slot ranges with their epochs. */
 import type { SlotRange } from '#node/cluster/descriptor.ts';
 
-/** Are all slots [first, last] in `ranges`? */
+/** Returns true if `ranges` contains all slots in [first, last]. */
 export function ownsAll(ranges: readonly SlotRange[], first: number, last: number): boolean {
   let next = first;
   for (const range of ranges) {
@@ -17,7 +17,7 @@ export function ownsAny(ranges: readonly SlotRange[], first: number, last: numbe
   return ranges.some((range) => range.first <= last && first <= range.last);
 }
 
-/** The highest epoch of any slot in [first, last]; 0 when none is there. */
+/** Returns the highest epoch of any slot in [first, last], or 0 if `ranges` contains none of them. */
 export function epochOf(ranges: readonly SlotRange[], first: number, last: number): number {
   let epoch = 0;
   for (const range of ranges) {
@@ -26,7 +26,7 @@ export function epochOf(ranges: readonly SlotRange[], first: number, last: numbe
   return epoch;
 }
 
-/** Without the slots [first, last]. */
+/** Returns `ranges` without the slots [first, last]. */
 export function withoutSpan(
   ranges: readonly SlotRange[],
   first: number,
@@ -40,7 +40,7 @@ export function withoutSpan(
   return left;
 }
 
-/** With these slots, none of which is there yet. */
+/** Returns `ranges` with `added`, which must not overlap them. */
 export function withSpan(ranges: readonly SlotRange[], added: SlotRange): SlotRange[] {
   const all = [...ranges, added].sort((a, b) => a.first - b.first);
   const joined: SlotRange[] = [];

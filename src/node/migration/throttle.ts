@@ -1,17 +1,17 @@
 /**
- * When more keys of a move are copied. One load is on its way at a time, and after it the move rests for as long as it
- * took: so a client's write never queues behind more than that, and disks, links or processors that are slow or busy
- * slow the move down by themselves.
+ * Limits the rate at which a slot migration copies keys. One load (a chunk of keys) is in flight at a time, and the
+ * migration then pauses for as long as that load took. A client's write therefore never queues behind more than one
+ * load, and slow or busy disks, links and CPUs slow the migration automatically.
  */
 
-/** From the start of one load to that of the next at least. */
+/** The minimum interval between the starts of two loads. */
 const EVERY_MS = 8;
-/** What took longer was lost, or met an election. */
+/** The longest pause. A load that took longer was lost or delayed by an election. */
 const LONGEST_REST_MS = 50;
 
 /** Times are monotonic. */
 export class Throttle {
-  /** The last piece of the load that is on its way; 0 when none is. */
+  /** The last piece of the load in flight, or 0 if there is none. */
   #piece = 0;
   #copiedMs = 0;
   #nextMs = Number.NEGATIVE_INFINITY;
@@ -20,14 +20,14 @@ export class Throttle {
     return this.#piece === 0 && nowMs >= this.#nextMs;
   }
 
-  /** A load was copied that ends with this piece; 0 when there was nothing to send. */
+  /** Records a load that ends with `piece`, which is 0 if the load was empty. */
   copied(piece: number, nowMs: number): void {
     this.#piece = piece;
     this.#copiedMs = nowMs;
     this.#nextMs = nowMs + EVERY_MS;
   }
 
-  /** The target has committed so many pieces. */
+  /** Records that the target has committed `pieces` pieces. */
   taken(pieces: number, nowMs: number): void {
     if (this.#piece === 0 || pieces < this.#piece) return;
     this.#piece = 0;

@@ -1,2 +1,2 @@
-/** How often what was not answered is said again. */
+/** Defines the interval at which unanswered slot migration frames are retransmitted. */
 export const SAID_AGAIN_MS = 200;

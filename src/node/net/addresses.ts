@@ -1,18 +1,17 @@
 /**
- * Names to addresses, off the election path: asked only when a link is dialled, answered from the last
- * address that worked when DNS is slow or gone.
+ * Resolves the host names of peers without delaying elections. A name is resolved only when a link is dialed, and the
+ * last working address is used if DNS is slow or unavailable.
  *
- * DNS is asked over the network first (c-ares), because the system's resolver occupies one of the few
- * threads that also write files; it is used for what DNS does not know (/etc/hosts, short names), one
- * name at a time.
+ * DNS is queried directly first (c-ares), because the system resolver occupies one of the few threads that also write
+ * files. The system resolver handles names that DNS does not know (/etc/hosts, short names), one at a time.
  */
 import { Resolver, lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 
 export interface AddressesOptions {
-  /** Longest wait for DNS when an address is known that has worked. Default 300. */
+  /** The longest wait for DNS if a working address is already known. Default 300. */
   readonly patienceMs?: number;
-  /** For tests: asks DNS for the addresses of a name. */
+  /** Replaces the DNS lookup in tests. */
   readonly ask?: (host: string) => Promise<string>;
 }
 
@@ -27,8 +26,8 @@ export class Addresses {
   }
 
   /**
-   * Addresses of `host` worth a try, best first: what DNS says now, then what worked last. Rejects with
-   * the resolver's error (`ENOTFOUND`…) when there is neither.
+   * Returns the addresses to try for `host`: the current DNS result, then the last working address. Rejects with the
+   * resolver's error, such as `ENOTFOUND`, if there is neither.
    */
   async resolve(host: string): Promise<string[]> {
     if (isIP(host) !== 0) return [host];
@@ -49,7 +48,7 @@ export class Addresses {
   }
 }
 
-/** What `promise` gives within `patienceMs`, or null, also when it rejects. */
+/** Returns the result of `promise`, or null if it rejects or takes longer than `patienceMs`. */
 async function withPatience(promise: Promise<string>, patienceMs: number): Promise<string | null> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<null>((resolve) => {

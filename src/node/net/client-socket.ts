@@ -1,27 +1,24 @@
-/** One client's connection as this shell has it, whichever thread has the socket. */
+/** Declares the network layer's interface to a client connection, independent of which thread owns the socket. */
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 
 export interface HeldConnection extends ClientConnection {
-  /** memberId of the member that passes the client on; null: he is at the other end himself. */
+  /** The memberId of the member that proxies this client, or null for a direct connection. */
   readonly passedOnBy: string | null;
-  /** Resolves when the socket is closed and the handler has been told. */
+  /** Resolves after the socket has closed and the handler has been notified. */
   readonly gone: Promise<void>;
-  /** The client will send no more. */
+  /** True once the client has finished sending. */
   readonly hasEnded: boolean;
-  /** Starts reading; to be called once. `onGone` is called before the handler hears that it is closed. */
+  /** Starts reading. Call it only once. `onGone` is called before the handler's `closed`. */
   begin(handler: ClientHandler, onGone: () => void): void;
-  /**
-   * From now on another handler hears of it, and the former no more. `onDismissed` is called when the listener closes,
-   * and then closes this connection.
-   */
+  /** Replaces the handler. `onDismissed` is called when the listener closes, and must then close this connection. */
   follow(handler: ClientHandler, onDismissed: () => void): void;
-  /** Says that nothing more will be sent; what comes is still taken. */
+  /** Half-closes the connection: sending ends, but input is still received. */
   finish(): void;
-  /** The listener closes. */
+  /** Called when the listener closes. */
   dismiss(): void;
 }
 
-/** The shard gives back what it was given, by the type that it knows. */
+/** Narrows a connection that the shard passes back to the network layer's type. */
 export function isHeld(connection: ClientConnection): connection is HeldConnection {
   return 'follow' in connection;
 }

@@ -13,14 +13,14 @@ import type { ClientListenerOptions } from './clients.ts';
 import { TlsFiles } from './tls-files.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
 
-/** Threads for sockets; 0: the command thread has them. */
+/** The number of I/O threads. With 0, the command thread owns the sockets. */
 let porters = 0;
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Answers every chunk with itself, and keeps what happened. */
+/** Echoes every chunk and records all events. */
 class Echo implements Clients {
   readonly opened: ClientConnection[] = [];
   readonly events: string[] = [];
@@ -116,7 +116,7 @@ async function dialTls(port: number, options: TlsConnectionOptions): Promise<TLS
   return socket;
 }
 
-/** Unlike `once`, does not mind an error first. */
+/** Waits for 'close'. Unlike `once`, it ignores an earlier error. */
 function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.once('close', () => resolve()));
 }
@@ -147,13 +147,13 @@ const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
 describe.each([
   { socketsOf: 'the command thread', threads: 0 },
   { socketsOf: 'another thread', threads: 1 },
-])('with the sockets of $socketsOf', ({ threads }) => {
+])('with sockets on $socketsOf', ({ threads }) => {
   beforeAll(() => {
     porters = threads;
   });
 
   test.skipIf(!hasIpv6)(
-    'a listener without an address takes IPv4 and IPv6, and writes both as Redis does',
+    'a listener without an address accepts IPv4 and IPv6, and formats both as Redis does',
     async () => {
       const echo = new Echo();
       const { port } = await start(echo, { host: '' });
@@ -173,7 +173,7 @@ describe.each([
   for (const staticRead of threads === 0 ? [true, false] : [true]) {
     const path = staticRead ? 'shared read buffer' : 'public path';
 
-    test(`plaintext bytes go both ways by the ${path}, and stats say which path it is`, async () => {
+    test(`plaintext is exchanged through the ${path}, and stats report that path`, async () => {
       const echo = new Echo();
       const { listener, port } = await start(echo, { staticRead });
       expect(listener.stats.staticRead).toBe(staticRead);
@@ -197,7 +197,7 @@ describe.each([
       expect(listener.stats.open).toBe(0);
     });
 
-    test(`a paused connection is not read, by the ${path}`, async () => {
+    test(`a paused connection is not read (${path})`, async () => {
       const echo = new Echo();
       echo.reply = false;
       const { port } = await start(echo, { staticRead });
@@ -214,7 +214,7 @@ describe.each([
         await echo.until(() => echo.received.length > before);
       };
       await echo.until(() => echo.opened.length === 2);
-      // what was sent to another connection has left: the pause has begun
+      // A round trip on another connection ensures that the pause has taken effect.
       await roundTrip();
       socket.write('b');
       for (let i = 0; i < 4; i++) await roundTrip();
@@ -223,7 +223,7 @@ describe.each([
       await echo.until(() => echo.received === 'acccccb');
     });
 
-    test(`a client that ends its half is closed at once unless the handler says otherwise, by the ${path}`, async () => {
+    test(`a half-closed connection is closed immediately unless the handler has ended() (${path})`, async () => {
       const echo = new Echo();
       const { port } = await start(echo, { staticRead });
       const socket = await dial(port);
@@ -243,7 +243,7 @@ describe.each([
     });
   }
 
-  test('what is sent leaves in order, small and large', async () => {
+  test('small and large writes are sent in order', async () => {
     const echo = new Echo();
     const { port } = await start(echo);
     const socket = await dial(port);
@@ -253,7 +253,7 @@ describe.each([
     expect(await readExactly(socket, 100_013)).toBe(parts.join(''));
   });
 
-  test('what was sent may be changed afterwards, also when the kernel has not taken it', async () => {
+  test('a buffer can be reused after send, even if the kernel has not accepted its bytes', async () => {
     const echo = new Echo();
     const { port } = await start(echo);
     const socket = await dial(port);
@@ -277,7 +277,7 @@ describe.each([
     expect(got === expected).toBe(true);
   });
 
-  test('a client that does not read is seen in bufferedBytes, and drained tells when it has caught up', async () => {
+  test('bufferedBytes grows for a client that does not read, and drained fires when it catches up', async () => {
     const echo = new Echo();
     const { port } = await start(echo);
     const socket = await dial(port);
@@ -300,7 +300,7 @@ describe.each([
     expect(await everything).toBe(total);
   });
 
-  test('close sends what is queued, then closes; what comes after is dropped', async () => {
+  test('close flushes queued output and drops later output', async () => {
     const echo = new Echo();
     const { port } = await start(echo);
     const socket = await dial(port);
@@ -315,7 +315,7 @@ describe.each([
     expect(echo.events.filter((event) => event === 'closed')).toHaveLength(1);
   });
 
-  test('a client that has all its bytes and does not look is not waited for', async () => {
+  test('closing does not wait for an idle client after all its output has been sent', async () => {
     const echo = new Echo();
     const { listener, port } = await start(echo, { closeTimeoutMs: 600_000 });
     const socket = await dial(port);
@@ -327,7 +327,7 @@ describe.each([
     expect(await readExactly(socket, 3)).toBe('bye');
   });
 
-  test('a client that never takes its last bytes is cut off after the close timeout', async () => {
+  test('a client that never reads its last bytes is disconnected after the close timeout', async () => {
     const echo = new Echo();
     const { listener, port } = await start(echo, { closeTimeoutMs: 50 });
     const socket = await dial(port);
@@ -339,7 +339,7 @@ describe.each([
     expect(listener.stats.open).toBe(0);
   });
 
-  test('destroy closes at once, whatever is unsent; a reset by the client is no error', async () => {
+  test('destroy closes immediately despite unsent output; a client reset is not an error', async () => {
     const echo = new Echo();
     const { port } = await start(echo);
     const first = await dial(port);
@@ -355,7 +355,7 @@ describe.each([
   });
 
   for (const staticRead of threads === 0 ? [true, false] : [true]) {
-    test(`one connection more than maxConnections is told so and closed (static read ${staticRead})`, async () => {
+    test(`a connection above maxConnections gets an error and is closed (static read ${staticRead})`, async () => {
       const echo = new Echo();
       const { listener, port } = await start(echo, { maxConnections: 2, staticRead });
       const first = await dial(port);
@@ -394,7 +394,7 @@ describe.each([
     await expect(start(new Echo(), { port })).rejects.toMatchObject({ code: 'EADDRINUSE' });
   });
 
-  test('TLS clients are served from 1.2 on; plaintext is not answered', async () => {
+  test('TLS 1.2 is accepted; older versions and plaintext are rejected', async () => {
     const echo = new Echo();
     const directory = await tlsDirectory();
     const { port } = await start(echo, { tls: filesOf(directory) });
@@ -412,7 +412,7 @@ describe.each([
     expect(echo.opened).toHaveLength(1);
   });
 
-  test('with TLS every byte leaves as it was, in small and large replies', async () => {
+  test('small and large replies arrive unchanged over TLS', async () => {
     const echo = new Echo();
     const files = filesOf(await tlsDirectory());
     const { port } = await start(echo, { tls: files });
@@ -426,7 +426,7 @@ describe.each([
     expect((await readExactly(socket, 100_000)) === expected).toBe(true);
   });
 
-  test('a handshake that does not end is cut off', async () => {
+  test('a stalled handshake times out', async () => {
     const echo = new Echo();
     const { port } = await start(echo, {
       tls: filesOf(await tlsDirectory()),
@@ -438,7 +438,7 @@ describe.each([
     expect(echo.opened).toHaveLength(0);
   });
 
-  test('maxConnections is told over TLS too', async () => {
+  test('the maxConnections error is also sent over TLS', async () => {
     const echo = new Echo();
     const directory = await tlsDirectory();
     const { port } = await start(echo, { tls: filesOf(directory), maxConnections: 1 });
@@ -450,7 +450,7 @@ describe.each([
     expect(got).toBe('-ERR max number of clients reached\r\n');
   });
 
-  test('clientAuth required turns away clients without a certificate of the CA; optional does not', async () => {
+  test('clientAuth required rejects clients without a certificate from the CA; optional accepts no certificate', async () => {
     const ca = await makeCa();
     const leaf = await issue(ca);
     const stranger = await issue(await makeCa('another'));
@@ -462,7 +462,7 @@ describe.each([
     good.write('in');
     expect(await readExactly(good, 2)).toBe('in');
     for (const credentials of [{}, { cert: stranger.cert, key: stranger.key }]) {
-      // in TLS 1.3 the client learns of the refusal only after its own handshake
+      // In TLS 1.3, the client learns of the rejection only after its own handshake completes.
       const refused = tlsConnect({
         port: required.port,
         host: '127.0.0.1',
@@ -481,7 +481,7 @@ describe.each([
     expect(await readExactly(nobody, 2)).toBe('ok');
   });
 
-  test('a renewed certificate serves new connections without a restart; a wrong one is not taken', async () => {
+  test('a renewed certificate is used for new connections without a restart; an invalid one is ignored', async () => {
     const ca = await makeCa();
     const directory = writeTls(await issue(ca, [], 10));
     cleanups.push(() => rmSync(directory, { recursive: true, force: true }));

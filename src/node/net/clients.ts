@@ -1,10 +1,10 @@
 /**
- * The client port, TCP or TLS: accepts connections, hands their bytes to the shard, and sends replies.
+ * Listens on the client port (TCP or TLS): accepts connections, passes their bytes to the shard, and sends replies.
  *
- * Where there are porters (`#node/io-threads`), other threads have the sockets, and do the handshakes.
+ * If I/O threads are enabled (`#node/io-threads`), they own the sockets and perform the TLS handshakes.
  *
- * Invariants: `open` is called once a connection and `closed` once after it; no handler is called after
- * `closed`; no more than `maxConnections` are open.
+ * Invariants: for each connection, `open` is called once and `closed` once after it; no handler is called after
+ * `closed`; at most `maxConnections` connections are open.
  */
 import type { Socket } from 'node:net';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
@@ -18,22 +18,25 @@ import type { Introduction, Origin } from './proxy-handshake.ts';
 import { RawStream } from './raw-stream.ts';
 import type { TlsFiles } from './tls-files.ts';
 
-/** Threads that have the sockets of clients in place of this one. */
+/** Threads that handle client sockets instead of the command thread. */
 export interface SocketTakers {
-  /** Sockets that they have. */
+  /** The number of sockets that the threads own. */
   readonly sockets: number;
-  /** Has `listener` told of each client who has shown that he is one. To be called before the first {@link take}. */
+  /**
+   * Registers `listener`, which is called for each client that completes its handshake. Call it before the first
+   * {@link take}.
+   */
   onOpened(listener: (client: TakenClient) => void): void;
   /**
-   * Takes over a socket that was not read yet, when there are so many clients. False: this thread is to serve it, and
-   * it is as it was.
+   * Offers an unread socket to the threads; `clients` is the number of open connections. Returns false, leaving the
+   * socket unchanged, if the command thread must serve it.
    */
   take(socket: Socket, clients: number): boolean;
   /** Ends the threads. */
   close(): Promise<void>;
 }
 
-/** Makes the connection of a client whose socket another thread has. */
+/** Creates the connection for a client whose socket another thread owns. */
 export type TakenClient = (identity: ConnectionIdentity) => HeldConnection;
 
 export interface ClientListenerOptions {
@@ -42,25 +45,25 @@ export interface ClientListenerOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** null: plaintext. */
+  /** Null for plaintext. */
   readonly tls: TlsFiles | null;
   readonly clientAuth: 'none' | 'optional' | 'required';
   readonly maxConnections: number;
-  /** Does the memory budget allow this many more connections? Absent: it always does. */
+  /** Returns true if the memory budget allows `count` more connections. If absent, there is no limit. */
   readonly hasMemoryFor?: (count: number) => boolean;
-  /** Of connections that are accepted from now on; 0: off. */
+  /** Returns the TCP keepalive time for new connections; 0 disables it. */
   readonly keepAliveSeconds: () => number;
   /** Longest TLS handshake. Default 10000. */
   readonly handshakeTimeoutMs?: number;
   /** How long a connection that is being closed may take to accept its last bytes. Default 10000. */
   readonly closeTimeoutMs?: number;
-  /** False: do not use the shared read buffer. Default true. */
+  /** Whether to use the shared read buffer. Default true. */
   readonly staticRead?: boolean;
-  /** Null or absent: this thread has all sockets. */
+  /** If null or absent, the command thread owns all sockets. */
   readonly takers?: SocketTakers | null;
 }
 
-/** Figures since start; plain numbers, read at a scrape. */
+/** Connection statistics since startup, read when metrics are scraped. */
 export interface ClientStats {
   open: number;
   accepted: number;
@@ -72,14 +75,14 @@ export interface ClientStats {
 }
 
 const TOO_MANY = utf8('-ERR max number of clients reached\r\n');
-/** Handshakes under way beyond maxConnections, so that a full server can still say so over TLS. */
+/** Handshakes allowed beyond maxConnections, so that a full server can still send its error over TLS. */
 const HANDSHAKE_ALLOWANCE = 64;
 
-/** Says to another member that the client whom it passes on is taken. */
+/** The frame that confirms to another member that its proxied client is accepted. */
 const TAKEN = new ByteWriter();
 writeFrame(TAKEN, FRAME_CLIENT, new Uint8Array(0));
 
-/** Who is turned away is not listened to. */
+/** The handler for rejected clients, which ignores all events. */
 const DEAF: ClientHandler = {
   data: () => undefined,
   drained: () => undefined,
@@ -104,7 +107,7 @@ export class ClientListener {
   readonly #handshakes: Handshakes;
   readonly #takers: SocketTakers | null;
   readonly #stopWatching: () => void;
-  /** Of TLS clients, and those whose handshakes are under way. */
+  /** The number of TLS sockets on this thread, including those in a handshake. */
   #rawSockets = 0;
 
   constructor(options: ClientListenerOptions, clients: Clients) {
@@ -118,7 +121,7 @@ export class ClientListener {
     );
     this.#stopWatching =
       tls?.onChange((material) => this.#handshakes.use(material)) ?? (() => undefined);
-    // a socket that was read cannot be given to another thread
+    // A socket that has been read cannot be transferred to another thread.
     const pauseOnConnect = takers !== null;
     this.#entrance = new Entrance(
       { host, port, width: WIDE, allowHalfOpen: true, noDelay: true, pauseOnConnect },
@@ -128,12 +131,12 @@ export class ClientListener {
     takers?.onOpened((client) => this.#begin(client(this.#identity())));
   }
 
-  /** Begins to accept; resolves with the port. Rejects with the system's error (`EADDRINUSE`…). */
+  /** Starts accepting and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
   listen(): Promise<number> {
     return this.#entrance.open();
   }
 
-  /** Accepts no more; open connections go on. */
+  /** Stops accepting. Open connections continue. */
   stopAccepting(): void {
     this.#stopWatching();
     this.#entrance.close();
@@ -149,8 +152,8 @@ export class ClientListener {
   }
 
   /**
-   * Another member passes a client on: takes the connection by `take`, and treats it as one that was accepted here. A
-   * text says why not.
+   * Accepts a client that another member proxies. Obtains the socket from `take` and treats it like a direct
+   * connection. Returns null, or the reason for refusing.
    */
   adopt(introduction: Introduction, take: () => Socket): string | null {
     const { forwarded } = this.#clients;
@@ -164,7 +167,7 @@ export class ClientListener {
     return null;
   }
 
-  /** The link to that member is down: whoever it passed on is gone. */
+  /** Closes all connections proxied by `memberId`, after the link to that member has gone down. */
   lost(memberId: string): void {
     for (const connection of this.#connections) {
       if (connection.passedOnBy === memberId) connection.destroy();
@@ -172,14 +175,14 @@ export class ClientListener {
   }
 
   #accept(socket: Socket): void {
-    // a reset is how clients leave; 'close' follows
+    // Clients often disconnect with a reset. A 'close' event follows.
     socket.on('error', () => undefined);
     if (this.#options.tls !== null && !this.#hasRoomFor(socket)) return;
     this.#keepAlive(socket);
     if (this.#takers?.take(socket, this.stats.open) !== true) this.#handshakes.begin(socket);
   }
 
-  /** For one whose handshake has yet to begin. */
+  /** Checks the limits for a socket before its TLS handshake, and destroys it if they are exceeded. */
   #hasRoomFor(socket: Socket): boolean {
     const sockets = this.#rawSockets + (this.#takers?.sockets ?? 0);
     const handshakes = sockets - this.stats.open - HANDSHAKE_ALLOWANCE;

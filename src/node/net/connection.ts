@@ -1,10 +1,10 @@
 /**
- * One accepted client connection. What is sent goes to the kernel at once, as far as it takes it: the shard
- * sends once a turn, all replies of the turn together.
+ * Reads from and writes to one accepted client socket. Output goes to the kernel immediately, as far as the kernel
+ * accepts it; the shard already combines the replies of each event-loop iteration into one send.
  *
- * Invariants: the handler hears `closed` exactly once and nothing after it; what is sent after `close`
- * or `destroy` is dropped; a connection that is closing is gone `LINGER_MS` after its last bytes have left, which may
- * take `closeTimeoutMs`.
+ * Invariants: the handler receives `closed` exactly once and as its last event; output after `close` or `destroy` is
+ * dropped; a closing connection is destroyed `LINGER_MS` after its last bytes are sent, which may take up to
+ * `closeTimeoutMs`.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -17,35 +17,35 @@ import { RawStream } from './raw-stream.ts';
 import { StreamWriter } from './stream-writer.ts';
 
 /**
- * How long a client may take to close his end when he has been sent everything. Who rests in a pool does not look, and
- * would keep a member from ending.
+ * How long a client may take to close its side after all output has been sent. An idle pooled connection does not
+ * notice the close and would delay the member's shutdown.
  */
 const LINGER_MS = 1000;
 
-/** As much as the kernel gives in one read under load. */
+/** The most that the kernel returns in one read under load. */
 const READ_BUFFER_BYTES = 64 * 1024;
 /**
- * What all sockets of a thread are read into. No Buffer: slice() of a Buffer does not copy, and pure rooms rely on
- * copies.
+ * The read buffer for all sockets of a thread. It is not a Buffer, because Buffer's slice() does not copy and the pure
+ * modules rely on it copying.
  */
 const READ_BUFFER = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
 
-/** What the listener says of a connection. */
+/** The attributes that the listener assigns to a connection. */
 export interface ConnectionIdentity {
   readonly id: number;
   readonly tls: boolean;
   readonly listener: string;
-  /** What this connection adds its traffic to. */
+  /** The counters to which this connection adds its traffic. */
   readonly stats: { inputBytes: number; outputBytes: number };
 }
 
 export interface ConnectionOptions extends ConnectionIdentity {
   readonly socket: Socket;
   readonly closeTimeoutMs: number;
-  /** Of a client that another member passes on: the socket leads there. */
+  /** Set for a proxied client. The socket then leads to the proxying member. */
   readonly origin?: Origin;
-  /** Its bytes go through the socket's stream, as they do where Node knows no shorter way. */
+  /** Forces the use of the socket's stream API, which is also the fallback if the fast path is unavailable. */
   readonly byStream: boolean;
 }
 
@@ -55,20 +55,20 @@ export class Connection implements HeldConnection {
   readonly localAddress: string;
   readonly tls: boolean;
   readonly listener: string;
-  /** memberId of the member that passes the client on; null: he is at the other end himself. */
+  /** The memberId of the member that proxies this client, or null for a direct connection. */
   readonly passedOnBy: string | null;
-  /** Resolves when the socket is closed and the handler has been told. */
+  /** Resolves after the socket has closed and the handler has been notified. */
   readonly gone: Promise<void>;
   readonly #socket: Socket;
   readonly #stats: ConnectionOptions['stats'];
   readonly #closeTimeoutMs: number;
-  /** What reads the socket; null: its stream. */
+  /** The fast-path reader, or null if the socket's stream is used. */
   readonly #reader: RawStream | null;
   /** TLS takes one write at a time, so it needs the socket's stream. */
   readonly #writer: RawStream | StreamWriter;
   #handler: ClientHandler | null = null;
   #state: 'open' | 'closing' | 'closed' = 'open';
-  /** The client will send no more. */
+  /** True once the client has finished sending. */
   hasEnded = false;
   #closeTimer: NodeJS.Timeout | null = null;
   #onDismissed = (): void => this.close();
@@ -93,11 +93,11 @@ export class Connection implements HeldConnection {
 
   /** Starts reading. */
   begin(handler: ClientHandler, onGone: () => void): void {
-    invariant(this.#handler === null, 'a connection begins once');
+    invariant(this.#handler === null, 'begin() is called only once for a connection');
     this.#handler = handler;
     const socket = this.#socket;
     this.#reader?.readInto(READ_BUFFER, (bytes, count) => this.#received(bytes, count));
-    // also what came with the end of a handshake, before there was a reader
+    // This also receives data that arrived with the end of the handshake, before the reader was installed.
     socket.on('data', ({ buffer, byteOffset, length }: Buffer) =>
       this.#received(new Uint8Array(buffer, byteOffset, length), length),
     );
@@ -112,10 +112,7 @@ export class Connection implements HeldConnection {
     socket.resume();
   }
 
-  /**
-   * From now on another handler hears of it, and the former no more. `onDismissed` is called when the listener closes,
-   * and then closes this connection.
-   */
+  /** Replaces the handler. `onDismissed` is called when the listener closes, and must then close this connection. */
   follow(handler: ClientHandler, onDismissed: () => void): void {
     this.#handler = handler;
     this.#onDismissed = onDismissed;
@@ -141,7 +138,7 @@ export class Connection implements HeldConnection {
   }
 
   get fd(): number {
-    // of the socket below, where there is TLS; private to Node
+    // `_handle` is private to Node. With TLS, this is the descriptor of the underlying socket.
     const { _handle: handle } = this.#socket as unknown as { readonly _handle?: { fd?: number } };
     return handle?.fd ?? -1;
   }
@@ -169,12 +166,12 @@ export class Connection implements HeldConnection {
     this.#closeTimer = setTimeout(() => this.#socket.destroy(), ms);
   }
 
-  /** Says that nothing more will be sent; what comes is still taken. */
+  /** Half-closes the connection: sending ends, but input is still received. */
   finish(): void {
     if (this.#state === 'open') this.#socket.end();
   }
 
-  /** The listener closes. */
+  /** Called when the listener closes. */
   dismiss(): void {
     this.#onDismissed();
   }
@@ -200,10 +197,12 @@ export class Connection implements HeldConnection {
     this.#reader?.resume();
   }
 
-  /** Calls `onTaken` when the kernel has taken all that was sent until now; never if the connection ends before. */
+  /**
+   * Calls `onTaken` once the kernel has accepted all output sent so far. It is not called if the connection ends first.
+   */
   afterSent(onTaken: () => void): void {
     if (this.bufferedBytes === 0) onTaken();
-    // writes end in their order, also this one that has nothing to send
+    // Writes complete in order, including this empty one.
     else this.#socket.write(NOTHING, (error) => (error ? undefined : onTaken()));
   }
 

@@ -1,14 +1,17 @@
 /**
- * Frames on a peer link: `[length of the payload u32 LE][type u8][payload]`.
+ * Writes and parses the frames of a peer link: `[payload length u32 LE][type u8][payload]`.
  *
- * Types 1 to 239 belong to the shard (`#node/shard/ports.ts`), 0 and 240 to 255 to the link itself.
+ * Types 1 to 239 belong to the shard (`#node/shard/ports.ts`); 0 and 240 to 255 belong to the link itself.
  */
 import { ByteWriter } from '#base/bytes.ts';
 
 export const FRAME_HELLO = 0;
-/** Instead of a hello: this connection is that of one client (proxy-handshake.ts). The same, empty, says yes. */
+/**
+ * Sent instead of a hello to open a proxied client connection (proxy-handshake.ts). An empty frame of this type accepts
+ * it.
+ */
 export const FRAME_CLIENT = 253;
-/** Says why the link is closed; UTF-8. */
+/** Carries the reason for closing the link, in UTF-8. */
 export const FRAME_REFUSED = 254;
 export const FRAME_PING = 255;
 
@@ -22,18 +25,18 @@ export function writeFrame(into: ByteWriter, type: number, payload: Uint8Array):
 }
 
 /**
- * Cuts a stream of bytes into frames. The payload that is delivered is a view, of what arrived or of memory of the
- * reader's own: it is valid only during the call.
+ * Splits a byte stream into frames. A delivered payload is a view of the input or of the reader's own buffer, and is
+ * valid only during the call.
  */
 export class FrameReader {
-  /** Largest payload that is accepted; the link raises it when it knows the other side. */
+  /** The largest accepted payload. The link raises it after the hello. */
   maxBytes: number;
   readonly #onFrame: (type: number, payload: Uint8Array) => void;
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
   #headerBytes = 0;
-  /** Of the frame under way, when its header is complete. */
+  /** The payload length of the current frame, once its header is complete. */
   #length = 0;
-  /** What has come of it, if it does not come in one piece. */
+  /** The part of the payload received so far, if it arrives in several reads. */
   readonly #part = new ByteWriter();
   #stopped = false;
 
@@ -42,13 +45,13 @@ export class FrameReader {
     this.#onFrame = onFrame;
   }
 
-  /** Nothing is delivered any more, not even what is left of the bytes being pushed. */
+  /** Stops delivering frames, including those remaining in the current `push`. */
   stop(): void {
     this.#stopped = true;
     this.#part.clear();
   }
 
-  /** Takes bytes[0, end); false when a frame is larger than allowed, and the link must be closed. */
+  /** Parses bytes[0, end). Returns false if a frame exceeds the limit; the link must then be closed. */
   push(bytes: Uint8Array, end: number): boolean {
     let at = 0;
     while (at < end && !this.#stopped) {

@@ -1,28 +1,28 @@
 /**
- * What an accepted socket goes through before its client is served: nothing, or the TLS handshake. Any thread can do it
- * for sockets that another one has accepted.
+ * Performs the TLS handshake of accepted client sockets, or passes plaintext sockets straight through. It can run on
+ * any thread, including for sockets that another thread accepted.
  */
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { type Certificates, secureContext } from './tls-files.ts';
 
-/** Clients come with what their languages have. */
+/** Some client libraries do not support TLS 1.3. */
 const OLDEST_VERSION = 'TLSv1.2';
 
 export interface HandshakeOptions {
-  /** null: plaintext. */
+  /** Null for plaintext. */
   readonly tls: Certificates | null;
   readonly clientAuth: 'none' | 'optional' | 'required';
-  /** Longest handshake. */
+  /** The handshake timeout. */
   readonly timeoutMs: number;
 }
 
 export class Handshakes {
   readonly #ready: (socket: Socket) => void;
-  /** Listens nowhere: it is given its sockets. */
+  /** This server does not listen; {@link begin} passes sockets to it. */
   readonly #server: Server | null;
 
-  /** `ready` is called with each socket that has come through; of the others nothing is heard. */
+  /** `ready` is called for each socket that completes its handshake. Failed handshakes are not reported. */
   constructor({ tls, clientAuth, timeoutMs }: HandshakeOptions, ready: (socket: Socket) => void) {
     this.#ready = ready;
     if (tls === null) {
@@ -36,11 +36,11 @@ export class Handshakes {
       handshakeTimeout: timeoutMs,
     });
     server.on('secureConnection', (socket) => {
-      // where a certificate is optional one that was presented must be good all the same
+      // Even if a certificate is optional, one that is presented must be valid.
       if (socket.authorized || !presentsCertificate(socket)) ready(socket);
       else socket.destroy();
     });
-    // a failed handshake is the client's trouble
+    // A failed handshake is a client error, so only close the socket.
     server.on('tlsClientError', (_, socket) => socket.destroy());
     this.#server = server;
   }
@@ -51,13 +51,13 @@ export class Handshakes {
     else this.#server.emit('connection', socket);
   }
 
-  /** For handshakes that begin from now on. */
+  /** Replaces the certificates for future handshakes. */
   use(material: Certificates): void {
     this.#server?.setSecureContext(secureContext(material, OLDEST_VERSION));
   }
 }
 
-/** False where none was asked for, too. */
+/** Also returns false if no certificate was requested. */
 function presentsCertificate(socket: TLSSocket): boolean {
   return socket.getPeerX509Certificate() !== undefined;
 }

@@ -1,10 +1,10 @@
 /**
- * The first frame on a peer link, from both sides: who I am and how I am reached. JSON, so that a newer
- * member may add fields that an older one ignores.
+ * Encodes and validates the hello, the first frame that each side sends on a peer link. It contains the member's
+ * identity and addresses. It is JSON, so that a newer member can add fields that an older one ignores.
  */
 import { text, utf8 } from '#base/bytes.ts';
 
-/** Version of the framing and of what may be said on a link; both sides must have the same. */
+/** The version of the framing and frame types. It must be the same on both sides. */
 export const PEER_PROTOCOL = 1;
 
 export interface PeerIdentity {
@@ -18,15 +18,18 @@ export interface PeerIdentity {
   readonly host: string;
   readonly peerPort: number;
   readonly clientPort: number;
-  /** 0: it has no pulse (a member of an older version). */
+  /** The port of the heartbeat thread, or 0 for an older version that has none. */
   readonly pulsePort: number;
-  /** Where it answers as a Sentinel; 0: nowhere. */
+  /** The Sentinel port, or 0 if there is none. */
   readonly sentinelPort: number;
-  /** Up to which format level it reads its shard's log; 0: a member of an older version. */
+  /** The highest log format level that the member can read, or 0 for an older version. */
   readonly formatLevel: number;
-  /** It takes messages for subscribers; false: a member of an older version. */
+  /** True if the member accepts Pub/Sub messages from peers; false for an older version. */
   readonly takesMessages: boolean;
-  /** What the link is for: a pulse link takes nobody's place among the peer links, should an address be wrong. */
+  /**
+   * The purpose of the link (`pulse` is a heartbeat link). It keeps a heartbeat link to a wrong address from replacing
+   * a peer link.
+   */
   readonly link: 'peer' | 'pulse';
 }
 
@@ -37,7 +40,7 @@ export function encodeHello(self: PeerIdentity): Uint8Array {
   return utf8(JSON.stringify({ protocol: PEER_PROTOCOL, ...self }));
 }
 
-/** The other side's identity, or in words why it is not one that we talk to. */
+/** Returns the peer's identity, or the reason for refusing the link. */
 export function decodeHello(
   bytes: Uint8Array,
   self: PeerIdentity,
@@ -50,7 +53,7 @@ export function decodeHello(
   }
   if (typeof hello !== 'object' || hello === null) return { refusal: 'hello is not an object' };
   const { protocol, clusterId, shard, memberId, name, kind, host, peerPort, clientPort } = hello;
-  // members of an older version say none of these
+  // Older versions omit these fields.
   const { pulsePort = 0, sentinelPort = 0, formatLevel = 0 } = hello;
   const { takesMessages = false, link = 'peer' } = hello;
   if (protocol !== PEER_PROTOCOL) {
@@ -63,14 +66,15 @@ export function decodeHello(
   if (typeof memberId !== 'string' || !/^[0-9a-f]{16}$/.test(memberId)) {
     return { refusal: 'memberId is not 16 hexadecimal digits' };
   }
-  if (memberId === self.memberId) return { refusal: 'it is this member itself' };
+  if (memberId === self.memberId)
+    return { refusal: 'the peer has the same memberId as this member' };
   if (typeof shard !== 'string' || typeof name !== 'string' || typeof host !== 'string') {
     return { refusal: 'shard, name or host is missing' };
   }
   if (!isPort(peerPort) || !isPort(clientPort) || !isPort(pulsePort) || !isPort(sentinelPort)) {
     return { refusal: 'a port is missing' };
   }
-  if (typeof formatLevel !== 'number') return { refusal: 'formatLevel is no number' };
+  if (typeof formatLevel !== 'number') return { refusal: 'formatLevel is not a number' };
   return {
     identity: {
       clusterId: self.clusterId,

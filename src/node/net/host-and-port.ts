@@ -1,6 +1,6 @@
-/** The address of one end of a connection as Redis prints it: `10.0.0.7:6379`, `[fd00::7]:6379`. */
+/** Formats a socket address as Redis does: `10.0.0.7:6379`, `[fd00::7]:6379`. */
 
-/** How a socket that listens for IPv6 too names a peer that came by IPv4. */
+/** The prefix with which a dual-stack socket reports an IPv4 peer. */
 const MAPPED_IPV4 = /^::ffff:(?=\d+\.)/i;
 
 export function hostAndPort(host: string | undefined, port: number | undefined): string {

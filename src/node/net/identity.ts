@@ -1,6 +1,6 @@
 /**
- * Who is at the other end of a TLS connection: the URI in the certificate's subject alternative names
- * (`holdfast://<clusterId>/member` or `/operator`), not just a chain to the cluster's CA.
+ * Identifies a TLS peer by the URI in its certificate's subject alternative names (`holdfast://<clusterId>/member` or
+ * `/operator`). A valid chain to the cluster's CA alone is not sufficient.
  */
 import { X509Certificate } from 'node:crypto';
 
@@ -8,8 +8,8 @@ import { X509Certificate } from 'node:crypto';
 const NAME = /(?:^|, )([A-Za-z ]+):("(?:[^"\\]|\\.)*"|[^,"]*)/gy;
 
 /**
- * The URIs in the text that Node gives for subject alternative names (`DNS:a, URI:b`). A quoted one is
- * none of ours and left out; text that does not parse to its end gives none at all.
+ * Extracts the URIs from Node's text form of subject alternative names (`DNS:a, URI:b`). Quoted URIs are skipped,
+ * because Holdfast's URIs never need quotes. Returns no URIs unless the entire text parses.
  */
 export function subjectUris(subjectAltName: string | undefined): string[] {
   if (subjectAltName === undefined) return [];

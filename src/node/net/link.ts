@@ -1,13 +1,13 @@
 /**
- * One connection to another member: hello from both sides, then frames both ways.
+ * Implements one connection to another member: both sides send a hello, and then exchange frames.
  *
- * The side that dialled says hello first; the other answers with its own when it keeps the link, so a
- * link is up on both sides or closed. Frames sent in one turn leave in one write. What does not fit the
- * queue is dropped (Raft tolerates loss); silence closes the link, because TCP alone would need minutes
- * to notice that the other side is gone. All links read into one buffer, and each writes from buffers of its
- * own that it uses again: a batch of the log makes no garbage here.
+ * The dialing side sends its hello first. The other side replies with its own only if it accepts the link, so a link is
+ * either up on both sides or closed. Frames sent in one event-loop iteration share one write. Frames that do not fit in
+ * the queue are dropped, which Raft tolerates. A silent link is closed, because TCP alone would need minutes to detect
+ * a dead peer. All links read into one buffer and reuse their write buffers, so replicating a batch creates no garbage
+ * here.
  *
- * Invariants: `onUp` at most once and before any `onFrame`; `onClosed` exactly once and last.
+ * Invariants: the owner's `up` is called at most once and before any `frame`; `closed` is called exactly once and last.
  */
 import type { Socket } from 'node:net';
 import { invariant } from '#base/invariant.ts';
@@ -32,14 +32,17 @@ export interface LinkOptions {
   readonly self: PeerIdentity;
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
-  /** Longest time until the other side's hello. */
+  /** The timeout for the peer's hello. */
   readonly greetingTimeoutMs: number;
 }
 
 export interface LinkOwner {
-  /** The other side has said who it is; a refusal in words closes the link. */
+  /** Called with the peer's identity. Returns null to accept the link, or a reason to refuse and close it. */
   accept(link: Link, identity: PeerIdentity): string | null;
-  /** It is no link: the other side has a client for this member. {@link Link.give} it away, or refuse it. */
+  /**
+   * Called if the connection carries a proxied client instead of a link. The owner must call {@link Link.give} or
+   * refuse it.
+   */
   client(link: Link, introduction: Uint8Array): void;
   up(link: Link): void;
   /** `payload` is valid only during the call. */
@@ -47,13 +50,13 @@ export interface LinkOwner {
   closed(link: Link, reason: string): void;
 }
 
-/** Quiet ticks (see {@link Link.tick}) after which a link is closed. */
+/** The number of ticks without input (see {@link Link.tick}) after which a link is closed. */
 export const QUIET_TICKS = 6;
 
-/** One part in so many of a link's queue is for frames that are only offered. */
+/** Frames sent with {@link Link.offer} may use 1/OFFERED_SHARE of the queue. */
 const OFFERED_SHARE = 4;
 
-/** What one read of any link brings; a record of TLS holds 16 KiB. */
+/** The read buffer shared by all links. A TLS record holds 16 KiB. */
 const READ_BUFFER = new Uint8Array(64 * 1024);
 const EMPTY: Uint8Array = new Uint8Array(0);
 
@@ -69,18 +72,18 @@ export class Link {
   readonly #reader: FrameReader;
   readonly #greetingTimer: NodeJS.Timeout;
   #state: 'greeting' | 'up' | 'closed' = 'greeting';
-  /** Null: by the socket's stream. */
+  /** Null if the socket's stream is used. */
   readonly #raw: RawStream | null;
-  /** Frames that leave with the next write. */
+  /** Frames for the next write. */
   #queued = new ByteWriter();
-  /** Those that the kernel has not all taken yet. */
+  /** Frames of the current write, which the kernel has not fully accepted yet. */
   #writing = new ByteWriter();
   readonly #onTaken = (): void => {
     this.#writing.clear();
     this.#flush();
   };
   #scheduled = false;
-  /** The socket ends when all is written. */
+  /** If true, the socket is ended after all output is written. */
   #refusing = false;
   #quietTicks = 0;
   #sentSinceTick = false;
@@ -103,7 +106,7 @@ export class Link {
     socket.setNoDelay(true);
     socket.on('error', this.#onError);
     this.#raw = RawStream.of(socket, () => undefined);
-    // until the link is up, and without the shorter way
+    // Used until the link is up, and always if the fast path is unavailable.
     socket.on('data', this.#onData);
     socket.once('end', this.#onEnd);
     socket.once('close', this.#onClose);
@@ -114,7 +117,7 @@ export class Link {
     return this.#state === 'up';
   }
 
-  /** Where the other side takes connections: as it was dialled, or as it has said. */
+  /** The address on which the peer listens: the dialed port, or the port from its hello. */
   get place(): { readonly host: string; readonly port: number } {
     const { remoteAddress: host = '', remotePort = 0 } = this.#socket;
     return { host, port: this.dialled ? remotePort : (this.identity?.peerPort ?? 0) };
@@ -144,7 +147,9 @@ export class Link {
     return true;
   }
 
-  /** As {@link send}, with a part of the queue: what may be lost takes no room from what had better not be. */
+  /**
+   * Like {@link send}, but limited to a share of the queue, so that best-effort frames do not displace important ones.
+   */
   offer(type: number, payload: Uint8Array): boolean {
     const { maxFrameBytes, maxQueuedBytes } = this.#options;
     if (payload.length > maxFrameBytes) return false;
@@ -159,7 +164,7 @@ export class Link {
     this.#socket.destroy();
   }
 
-  /** Tells the other side why, then closes. */
+  /** Sends `reason` to the peer and closes the link. */
   refuse(reason: string): void {
     this.#note(reason);
     this.#reader.stop();
@@ -169,7 +174,10 @@ export class Link {
     setTimeout(() => this.#socket.destroy(), 1000).unref();
   }
 
-  /** Its connection is the caller's from now on, who listens to it at once; nothing more is heard of this link. */
+  /**
+   * Transfers the socket to the caller, which must attach its own listeners immediately. The link emits no further
+   * events.
+   */
   give(): Socket {
     const socket = this.#socket;
     clearTimeout(this.#greetingTimer);
@@ -182,7 +190,10 @@ export class Link {
     return socket;
   }
 
-  /** Called at even times: says that this side lives, and closes the link if the other has not. */
+  /**
+   * Called at regular intervals. Sends a ping if the link is idle, and closes the link if the peer has been silent for
+   * too long.
+   */
   tick(): void {
     if (this.#state !== 'up') return;
     if (++this.#quietTicks > QUIET_TICKS) this.close('silent for too long');
@@ -210,7 +221,7 @@ export class Link {
   }
 
   #greeted(payload: Uint8Array): void {
-    invariant(this.#state === 'greeting', 'a link is greeted once');
+    invariant(this.#state === 'greeting', 'a link handles only one hello');
     const hello = decodeHello(payload, this.#options.self);
     if ('refusal' in hello) {
       this.refuse(hello.refusal);
@@ -239,13 +250,13 @@ export class Link {
     process.nextTick(flushLink, this);
   }
 
-  /** What is queued leaves now, unless the kernel has yet to take what was before it. */
+  /** Writes the queued frames now, unless the previous write is still in progress. */
   flush(): void {
     this.#scheduled = false;
     this.#flush();
   }
 
-  /** One write at a time, as TLS wants it; what is sent meanwhile goes with the next. */
+  /** TLS allows only one write at a time. Frames queued meanwhile go into the next write. */
   #flush(): void {
     if (this.#writing.length > 0 || !this.#socket.writable) return;
     if (this.#queued.length === 0) {

@@ -16,7 +16,7 @@ function entranceAt(port: number, width: number, accepted: Socket[] = []): Entra
   return entrance;
 }
 
-/** Returns when so many connections wait at the port: this thread does nothing meanwhile. */
+/** Blocks this thread until `count` connections are waiting on the port. */
 function crowdAt(port: number, count: number): void {
   const program = `
     let left = ${count};
@@ -27,14 +27,14 @@ function crowdAt(port: number, count: number): void {
 }
 
 test.runIf(process.platform === 'linux')(
-  'a crowd gets in within a few rounds of the event loop, not one in each',
+  'a connection storm is accepted in a few event-loop iterations, not one connection in each',
   async () => {
     const count = 10 * WIDE;
     const accepted: Socket[] = [];
     crowdAt(await entranceAt(0, WIDE, accepted).open(), count);
     let rounds = 0;
     for (; accepted.length < count; rounds++) await nextRound();
-    // the kernel deals them out by a hash: ten to a socket on average, fifty with a chance of 1 in 10^17
+    // The kernel distributes connections by hash: 10 per socket on average, and 50 with a probability of 1 in 10^17.
     expect(rounds).toBeLessThan(50);
   },
 );
@@ -43,15 +43,18 @@ test.each([
   [WIDE, WIDE],
   [WIDE, 1],
   [1, WIDE],
-])('a port of width %i is refused to one of width %i, and stays open', async (first, second) => {
-  const accepted: Socket[] = [];
-  const port = await entranceAt(0, first, accepted).open();
-  await expect(entranceAt(port, second).open()).rejects.toMatchObject({ code: 'EADDRINUSE' });
-  crowdAt(port, WIDE);
-  while (accepted.length < WIDE) await nextRound();
-});
+])(
+  'a port with %i listening sockets stays open and cannot be opened by a listener with %i',
+  async (first, second) => {
+    const accepted: Socket[] = [];
+    const port = await entranceAt(0, first, accepted).open();
+    await expect(entranceAt(port, second).open()).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    crowdAt(port, WIDE);
+    while (accepted.length < WIDE) await nextRound();
+  },
+);
 
-test('a port that was named is the one that is open', async () => {
+test('a listener opens the requested port', async () => {
   const any = entranceAt(0, 1);
   const port = await any.open();
   any.close();
@@ -61,11 +64,14 @@ test('a port that was named is the one that is open', async () => {
   while (accepted.length === 0) await nextRound();
 });
 
-test.each(['after', 'while'])('nobody gets in when it is closed %s it opens', async (when) => {
-  const entrance = entranceAt(0, WIDE);
-  const opening = entrance.open();
-  if (when === 'after') await opening;
-  entrance.close();
-  const socket = connect(await opening, host);
-  expect(await once(socket, 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
-});
+test.each(['after', 'while'])(
+  'no connection is accepted if the listener is closed %s it opens',
+  async (when) => {
+    const entrance = entranceAt(0, WIDE);
+    const opening = entrance.open();
+    if (when === 'after') await opening;
+    entrance.close();
+    const socket = connect(await opening, host);
+    expect(await once(socket, 'error')).toMatchObject([{ code: 'ECONNREFUSED' }]);
+  },
+);

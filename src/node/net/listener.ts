@@ -1,11 +1,11 @@
 /**
- * A port at which connections are accepted, many at a time.
+ * Listens on a port with several sockets, so that many connections can be accepted at once.
  *
- * Node takes one connection from a listening socket in each round of its event loop, and a round serves all clients
- * who have asked something. So the more are in, the slower the others get in: a crowd that comes after a failover
- * would take time by the square of its size. Several sockets on the port (`SO_REUSEPORT`) each give one in a round.
+ * Node accepts one connection per listening socket in each event-loop iteration, and each iteration also serves all
+ * active clients. With one socket, the time to accept a connection storm after a failover would grow quadratically with
+ * its size. With `SO_REUSEPORT`, each of several sockets accepts one connection per iteration.
  *
- * Invariant: a port at which anybody listens is refused, also one that its listener would share.
+ * Invariant: opening fails if anything already listens on the port, even a listener that allows sharing.
  */
 import { once } from 'node:events';
 import {
@@ -16,16 +16,16 @@ import {
   type Socket,
 } from 'node:net';
 
-/** For a port at which all clients may come at once. */
+/** The number of listening sockets for a port on which all clients may connect at once. */
 export const WIDE = 32;
-/** Connections that wait at one socket. */
+/** The listen backlog of each socket. */
 const BACKLOG = 511;
 
 export interface EntranceOptions extends ServerOpts {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Most connections that are accepted in a round, 1 or more; it is 1 where the system shares no port. */
+  /** The number of listening sockets, at least 1. Only one is opened if the system does not support port sharing. */
   readonly width: number;
 }
 
@@ -40,30 +40,30 @@ export class Entrance {
     this.#accept = accept;
   }
 
-  /** Begins to accept; resolves with the port. Rejects with the system's error (`EADDRINUSE`…). */
+  /** Starts accepting and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
   async open(): Promise<number> {
     const { host, port, width } = this.#options;
     if (width === 1) return (await this.#add(host, port, false)).port;
-    // only a socket that shares nothing is told that the port is taken
+    // Probe without SO_REUSEPORT, because only then does a port that is in use always cause an error.
     if (port !== 0) (await this.#listen(host, port, false)).close();
     const first = await this.#add(host, port, true).catch(() => null);
     if (first === null) return (await this.#add(host, port, false)).port;
     try {
-      // by its address: a name may lead elsewhere the next time
+      // Use the resolved address, because the name may resolve differently next time.
       for (let count = 1; count < width; count++) await this.#add(first.address, first.port, true);
     } catch {
-      // for want of open files: it is open, and narrower
+      // The process is out of file descriptors. Continue with fewer sockets.
     }
     return first.port;
   }
 
-  /** Accepts no more; connections that were accepted go on. */
+  /** Stops accepting. Accepted connections continue. */
   close(): void {
     this.#closed = true;
     for (const server of this.#servers.splice(0)) server.close();
   }
 
-  /** Resolves with where the new socket is. */
+  /** Adds a listening socket and resolves with its address. */
   async #add(host: string, port: number, reusePort: boolean): Promise<AddressInfo> {
     const server = await this.#listen(host, port, reusePort);
     const address = server.address() as AddressInfo;
@@ -74,7 +74,7 @@ export class Entrance {
 
   async #listen(host: string, port: number, reusePort: boolean): Promise<Server> {
     const server = createServer(this.#options, this.#accept);
-    // EMFILE and the like while accepting: the client sees a refused connection, we go on
+    // Ignore accept errors such as EMFILE. The client sees a refused connection.
     server.on('error', () => undefined);
     server.listen({ host, port, backlog: BACKLOG, reusePort });
     await once(server, 'listening');

@@ -21,7 +21,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** One member's links, with everything that they reported. */
+/** One member's links and the events that they reported. */
 class Member implements PeerEvents {
   readonly name: string;
   readonly memberId: string;
@@ -101,13 +101,13 @@ async function members(count: number, options: Partial<PeerLinksOptions> = {}): 
   return made;
 }
 
-/** Both have a link, and a frame sent by either arrives: it is the same one or both work. */
+/** Waits until each member has a link to the other. */
 async function settled(a: Member, b: Member): Promise<void> {
   await a.until(() => a.links.isUp(b.memberId));
   await b.until(() => b.links.isUp(a.memberId));
 }
 
-/** Each sends `message` to the other until it has arrived: while two links become one, frames are lost. */
+/** Sends `message` in both directions until it arrives. Frames can be lost while duplicate links are resolved. */
 async function exchange(a: Member, b: Member, message: string): Promise<void> {
   const arrived = (at: Member): boolean => at.frames.some(({ bytes }) => String(bytes) === message);
   const send = (): void => {
@@ -120,7 +120,7 @@ async function exchange(a: Member, b: Member, message: string): Promise<void> {
   clearInterval(timer);
 }
 
-test('every member reaches every other, whoever dialled, and frames of any size arrive whole and in order', async () => {
+test('all members are linked regardless of which one dialed, and frames of any size arrive complete and in order', async () => {
   const all = await members(3);
   for (const member of all) member.knows(...all);
   const [a, b, c] = all;
@@ -139,7 +139,7 @@ test('every member reaches every other, whoever dialled, and frames of any size 
   c.links.broadcast(2, utf8('to all'));
   await b.until(() => b.frames.length === 1);
   expect(a.links.linkStates()).toEqual({ [b.name]: 1, [c.name]: 1 });
-  // also what came by links that are gone counts
+  // Traffic counters include closed links.
   const { inputBytes } = a.links.traffic;
   expect(inputBytes).toBeGreaterThan(3_070_000);
   expect(b.links.traffic.outputBytes).toBeGreaterThan(3_070_000);
@@ -158,7 +158,7 @@ test('a link serves both ways when only one side knows the address of the other'
   expect(a.frames[0].bytes.toString()).toBe('back');
 });
 
-test('links that both sides dial at once settle on one and stay', async () => {
+test('simultaneous dials from both sides result in one stable link', async () => {
   for (let round = 0; round < 20; round++) {
     const [a, b] = await members(2);
     a.knows(b);
@@ -172,7 +172,7 @@ test('links that both sides dial at once settle on one and stay', async () => {
   }
 });
 
-test('a member that comes back is linked again, and sends while it is away are dropped and counted', async () => {
+test('a restarted member is linked again, and frames sent while it was down are dropped and counted', async () => {
   const [a, b] = await members(2);
   a.knows(b);
   await settled(a, b);
@@ -187,7 +187,7 @@ test('a member that comes back is linked again, and sends while it is away are d
   await settled(a, again);
 });
 
-test('a member under a new memberId at the same address is linked as what it is', async () => {
+test('a member with a new memberId at the same address is linked under the new memberId', async () => {
   const [a, b] = await members(2);
   a.knows(b);
   await settled(a, b);
@@ -199,7 +199,7 @@ test('a member under a new memberId at the same address is linked as what it is'
   expect(a.links.isUp(b.memberId)).toBe(false);
 });
 
-test('another cluster, another protocol and a wrong hello are refused, with the reason told', async () => {
+test('a wrong cluster, a wrong protocol and an invalid hello are refused with a reason', async () => {
   const [a] = await members(1);
   const stranger = await new Member(2, {}, { clusterId: 'other' }).listen();
   stranger.knows(a);
@@ -227,7 +227,7 @@ test('another cluster, another protocol and a wrong hello are refused, with the 
   await a.until(() => a.events.includes('refused no hello'));
 });
 
-test('a member of an older version is linked; a hello tells where the pulse of others is', async () => {
+test('a member of an older version is linked; a newer hello includes the heartbeat port', async () => {
   const a = new Member(1);
   a.port = await a.links.listen(7777);
   const seen: number[][] = [];
@@ -249,7 +249,7 @@ test('a member of an older version is linked; a hello tells where the pulse of o
   ]);
 });
 
-test('a connection that says nothing is closed, and a frame above the limit closes its link', async () => {
+test('a connection without a hello is closed, and an oversized frame closes its link', async () => {
   const impatient = await new Member(1, { dialTimeoutMs: 50 }).listen();
   const silent = await rawDial(impatient.port);
   await once(silent, 'close');
@@ -264,7 +264,7 @@ test('a connection that says nothing is closed, and a frame above the limit clos
   expect(a.events.at(-1)).toMatch(/larger than allowed/);
 });
 
-test('a silent link is closed, a quiet one is kept alive by pings', async () => {
+test('an unresponsive link is closed, and an idle link is kept alive by pings', async () => {
   const options = { silenceMs: 120 };
   const [a, b] = await members(2, options);
   a.knows(b);
@@ -277,7 +277,7 @@ test('a silent link is closed, a quiet one is kept alive by pings', async () => 
   expect(b.events.filter((event) => event.startsWith('down'))).toEqual([]);
 });
 
-test('what does not fit the queue of a member that does not read is dropped and counted', async () => {
+test('frames that overflow the queue to a member that does not read are dropped and counted', async () => {
   const a = await new Member(1, { maxQueuedBytes: 4 * 1024 * 1024 }).listen();
   const stuck = await rawDial(a.port);
   stuck.pause();
@@ -296,7 +296,7 @@ test('what does not fit the queue of a member that does not read is dropped and 
 });
 
 test.each(['plaintext', 'TLS'])(
-  'frames of many turns arrive in order and as they were sent: %s',
+  'frames from many event-loop iterations arrive unchanged and in order: %s',
   async (how) => {
     const ca = how === 'TLS' ? await makeCa() : null;
     const tls = ca === null ? null : await tlsOf(ca, [`holdfast://${CLUSTER}/member`]);
@@ -309,7 +309,7 @@ test.each(['plaintext', 'TLS'])(
     for (let turn = 0; turn < 300; turn++) {
       for (let count = 1 + random.below(3); count > 0; count--) {
         const length = random.below(random.chance(0.1) ? bytes.length : 3000);
-        // the sender's memory is used again at once
+        // The sender reuses its buffer immediately.
         bytes.fill(sent.length & 255, 0, length);
         expect(a.links.send(b.memberId, 1, bytes.subarray(0, length))).toBe(true);
         sent.push(length);
@@ -324,7 +324,7 @@ test.each(['plaintext', 'TLS'])(
   },
 );
 
-test('of two links by the same member the newer stays: the older may be dead without a word', async () => {
+test('a newer link from the same member replaces the older one, which may be dead', async () => {
   const [a] = await members(1);
   const old = await rawDial(a.port);
   old.write(frame(0, encodeHello(identityOf(2))));
@@ -339,7 +339,7 @@ test('of two links by the same member the newer stays: the older may be dead wit
   await a.until(() => a.frames.length === 1);
 });
 
-test('a member whose address changes in setMembers is found at the new one; a removed one is not dialled', async () => {
+test('a member is dialed at its new address after setMembers; a removed member is not dialed', async () => {
   const [a, b] = await members(2);
   const dead = createServer().listen(0, '127.0.0.1');
   await once(dead, 'listening');
@@ -355,7 +355,7 @@ test('a member whose address changes in setMembers is found at the new one; a re
   expect(a.links.isUp(b.memberId)).toBe(true);
 });
 
-test('a member is found where it was seen, or where its name leads, whichever is right', async () => {
+test('a member is reached at its last known address or by its host name, whichever works', async () => {
   for (const [host, address] of [
     ['127.0.0.2', '127.0.0.1'],
     ['127.0.0.1', '127.0.0.2'],
@@ -367,13 +367,13 @@ test('a member is found where it was seen, or where its name leads, whichever is
   }
 });
 
-test('mutual TLS: the certificate must be a member of this cluster, on both sides', async () => {
+test('mutual TLS requires a member certificate of this cluster on both sides', async () => {
   const ca = await makeCa();
   const tls = (uris: string[], authority = ca) => tlsOf(ca, uris, authority);
   const uri = `holdfast://${CLUSTER}/member`;
   const a = await new Member(1, { tls: await tls([uri]) }).listen();
   const b = await new Member(2, { tls: await tls([uri]) }).listen();
-  // one side dials: a frame sent while two links become one may be lost
+  // Only one side dials, because frames can be lost while duplicate links are resolved.
   a.knows(b);
   await settled(a, b);
   a.links.send(b.memberId, 1, Buffer.alloc(300_000, 7));
@@ -385,7 +385,7 @@ test('mutual TLS: the certificate must be a member of this cluster, on both side
   }).listen();
   operator.knows(a);
   await a.until(() => a.events.some((event) => event.includes('/operator, not')));
-  // and dialled by us: the other side's certificate is what counts
+  // The dialing side also checks its peer's certificate.
   b.knows(a, operator);
   await b.until(() => b.events.some((event) => event.includes('/operator, not')));
 
@@ -400,7 +400,7 @@ test('mutual TLS: the certificate must be a member of this cluster, on both side
   expect(a.links.linked).toEqual([b.memberId]);
 });
 
-test('a name is asked of DNS; when DNS is slow or gone the address that worked last is used', async () => {
+test('the last working address is used if DNS is slow or unavailable', async () => {
   let answer: () => Promise<string> = () => Promise.resolve('10.0.0.1');
   const addresses = new Addresses({ patienceMs: 20, ask: () => answer() });
   expect(await addresses.resolve('127.0.0.1')).toEqual(['127.0.0.1']);
@@ -417,7 +417,7 @@ test('a name is asked of DNS; when DNS is slow or gone the address that worked l
   expect(await addresses.resolve('a.example')).toEqual(['10.0.0.2']);
 });
 
-test('a stale address in DNS does not keep a member away: the last good one is tried in turn', async () => {
+test('the last working address is also tried if DNS returns a stale address', async () => {
   const [a, b] = await members(2);
   let answer = '127.0.0.1';
   const addresses = new Addresses({ ask: () => Promise.resolve(answer) });
@@ -433,7 +433,7 @@ test('a stale address in DNS does not keep a member away: the last good one is t
   expect(a.links.linked).toEqual([]);
 });
 
-test('frames are cut right wherever the stream is cut', () => {
+test('frames are parsed correctly wherever the stream is split', () => {
   const seed = Date.now() % 1_000_000;
   const random = new Prng(seed);
   for (let round = 0; round < 200; round++) {
@@ -452,7 +452,7 @@ test('frames are cut right wherever the stream is cut', () => {
   }
 });
 
-test('URIs are read out of subject alternative names, and nothing that only looks like one', async () => {
+test('URIs are extracted from subject alternative names, but not from quoted values', async () => {
   expect(subjectUris('DNS:a, URI:holdfast://x/member, IP Address:1.2.3.4')).toEqual([
     'holdfast://x/member',
   ]);

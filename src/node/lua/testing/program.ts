@@ -1,4 +1,4 @@
-/** The interpreter for tests: lua.wasm, which `npm run setup` makes. */
+/** Loads lua.wasm, which `npm run setup` builds, for tests. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,4 +1,4 @@
-/** The primary of shard 0002, with the slots 0 to 9 and no keys, whose proposals are applied by the test. */
+/** Provides a fake primary of shard 0002, with slots 0 to 9 and no keys. The test applies its proposals. */
 import { ByteWriter } from '#base/bytes.ts';
 import { decodeMoveEntry, encodeMoveEntry, type MoveEntry } from '#node/migration/entries.ts';
 import type { MoveFrame } from '#node/migration/frames.ts';
