@@ -33,8 +33,8 @@ test('a patch applies only to the exact file and lines that it names', () => {
   const files = new Map([['a.c', 'one\ntwo\nthree\nfour\nfive\n']]);
   applyPatch(files, patch);
   expect(files.get('a.c')).toBe('one\ntwo\n3\n3½\nfour\n5\n');
-  expect(() => applyPatch(files, patch)).toThrow('a patch does not fit a.c:3');
-  expect(() => applyPatch(new Map(), patch)).toThrow('a patch is for a.c, which is not there');
+  expect(() => applyPatch(files, patch)).toThrow('the patch does not match a.c:3');
+  expect(() => applyPatch(new Map(), patch)).toThrow('cannot patch a.c: the file does not exist');
 });
 
 /** A .tar.gz with these files. */
@@ -67,10 +67,10 @@ test('sources are read from any archive with matching files, by path or by URL',
     vi.stubEnv('HOLDFAST_REDIS_SOURCE', join(folder, 'redis.tar.gz'));
     expect(await findSources(wanted, folder)).toEqual(new Map([['a.c', 'int a;']]));
     await expect(findSources(new Map([['a.c', sha256('int b;')]]), folder)).rejects.toThrow(
-      'deps/lua/src/a.c is another one',
+      'deps/lua/src/a.c has the wrong checksum',
     );
     await expect(findSources(new Map([['b.c', '']]), folder)).rejects.toThrow(
-      'there is no deps/lua/src/b.c',
+      'deps/lua/src/b.c is missing',
     );
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -79,7 +79,7 @@ test('sources are read from any archive with matching files, by path or by URL',
     vi.stubEnv('HOLDFAST_REDIS_SOURCE', `http://127.0.0.1:${port}/redis.tar.gz`);
     expect(await findSources(wanted, folder)).toEqual(new Map([['a.c', 'int a;']]));
     vi.stubEnv('HOLDFAST_REDIS_SOURCE', `http://127.0.0.1:${port}/gone.tar.gz`);
-    await expect(findSources(wanted, folder)).rejects.toThrow('the server answers 404');
+    await expect(findSources(wanted, folder)).rejects.toThrow('the server returned status 404');
   } finally {
     server.close();
     rmSync(folder, { recursive: true });

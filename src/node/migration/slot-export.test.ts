@@ -22,5 +22,5 @@ test('while either shard is digesting, reads continue and the two-second timeout
   departure.run(7900);
   expect([departure.phase, departure.holdsAll]).toEqual(['settling', true]);
   departure.run(8100);
-  expect(departure.failure).toBe('shard 0001 took too long to take over');
+  expect(departure.failure).toBe('timed out waiting for shard 0001 to take over the slots');
 });

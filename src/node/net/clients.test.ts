@@ -35,7 +35,7 @@ class Echo implements Clients {
     return {
       data: (bytes, start, end) => {
         if (Buffer.isBuffer(bytes))
-          throw new Error('pure rooms take no Buffer: slice() would not copy');
+          throw new Error('pure modules must not receive a Buffer: slice() would not copy');
         const copy = Buffer.from(bytes.subarray(start, end));
         this.received += copy.toString('latin1');
         if (this.reply) connection.send(copy, 0, copy.length);

@@ -66,7 +66,7 @@ class Member implements PeerEvents {
 
   frame(from: string, type: number, payload: Uint8Array): void {
     if (Buffer.isBuffer(payload))
-      throw new Error('pure rooms take no Buffer: slice() would not copy');
+      throw new Error('pure modules must not receive a Buffer: slice() would not copy');
     this.frames.push({ from, type, bytes: Buffer.from(payload) });
     this.#wake();
   }
@@ -215,7 +215,7 @@ test('a wrong cluster, a wrong protocol and an invalid hello are refused with a 
     [utf8('nonsense'), 'hello is not JSON'],
     [utf8('null'), 'hello is not an object'],
     [encodeHello(identity), 'memberId is not 16 hexadecimal digits'],
-    [encodeHello(identityOf(1)), 'it is this member itself'],
+    [encodeHello(identityOf(1)), 'the peer has the same memberId as this member'],
     [encodeHello({ ...identityOf(2), link: 'pulse' }), 'a pulse link, not a peer link'],
   ] as const) {
     const socket = await rawDial(a.port);
