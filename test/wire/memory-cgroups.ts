@@ -50,14 +50,25 @@ export class MemoryCgroups {
 
   /** The member's highest resident memory since the last call, in bytes, without the program files that it maps. */
   takePeakBytes(member: string): number {
+    const bytes = this.#statusBytes(member, 'VmHWM') - this.#statusBytes(member, 'RssFile');
+    writeFileSync(`/proc/${this.#pidOf(member)}/clear_refs`, '5');
+    return bytes;
+  }
+
+  /** The member's current resident memory, in bytes, without the program files that it maps. */
+  residentBytes(member: string): number {
+    return this.#statusBytes(member, 'RssAnon');
+  }
+
+  #statusBytes(member: string, field: string): number {
+    const status = readFileSync(`/proc/${this.#pidOf(member)}/status`, 'utf8');
+    return 1024 * Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]);
+  }
+
+  #pidOf(member: string): string {
     const pid = readFileSync(join(this.#directory, member, 'cgroup.procs'), 'utf8').trim();
     if (pid === '') throw new Error(`${member} is not running`);
-    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-    writeFileSync(`/proc/${pid}/clear_refs`, '5');
-    const [peak, files] = [/^VmHWM:\s+(\d+)/m, /^RssFile:\s+(\d+)/m].map((line) =>
-      Number(line.exec(status)?.[1]),
-    );
-    return 1024 * (peak - files);
+    return pid;
   }
 
   /** The members must have ended. */

@@ -92,6 +92,10 @@ async function open(port: number): Promise<RawClient> {
   return client;
 }
 
+function closeClients(): void {
+  for (const { socket } of clients.splice(0)) socket.destroy();
+}
+
 async function logIn(port?: number): Promise<RawClient> {
   const client = await open(port ?? (await portsOf('primary')).client);
   expect(await client.call('AUTH', APP.username, APP.password)).toBe('+OK');
@@ -169,7 +173,6 @@ async function expectSurvival(caseName: string, tookMs: number): Promise<void> {
   expect(await client.call('SET', 'probe', tookMs)).toBe('+OK');
   const peaks = members.map(({ name }) => Math.round((cgroups?.takePeakBytes(name) ?? 0) / MIB));
   figures.push(`${peaks.join(' / ')} MiB, ${tookMs} ms: ${caseName}`);
-  for (const { socket } of clients.splice(0)) socket.destroy();
 }
 
 describe.skipIf(cgroups === null)('under a memory limit', () => {
@@ -181,7 +184,9 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     startedMs = performance.now();
   });
 
-  afterEach(({ task }) => expectSurvival(task.name, Math.round(performance.now() - startedMs)));
+  afterEach(({ task }) =>
+    expectSurvival(task.name, Math.round(performance.now() - startedMs)).finally(closeClients),
+  );
 
   afterAll(async () => {
     console.log(`peak resident memory of each member, and duration:\n${figures.join('\n')}`);
@@ -306,6 +311,15 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     await untilInputStops();
   });
 
+  test('the primary releases the memory of the floods and accepts 500 connections', async () => {
+    const primary = (await cluster.primaryOf('0001')) ?? '';
+    const freeMib = (): number => 512 - Math.ceil((cgroups?.residentBytes(primary) ?? 0) / MIB);
+    await expect.poll(freeMib, { timeout: 20_000 }).toBeGreaterThan(96);
+    figures.push(`${freeMib()} MiB free after the floods`);
+    const { client: port } = await portsOf('primary');
+    for (let i = 0; i < 500; i++) await logIn(port);
+  }, 60_000);
+
   test('commands that would build a huge reply, result or value are refused', async () => {
     const client = await logIn();
     const keys = times(500_000, (i) => `${i}`);
@@ -353,7 +367,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     }
     figures.push(`${accepted} connections accepted`);
     expect(accepted).toBeGreaterThanOrEqual(800);
-    for (const { socket } of clients.splice(0)) socket.destroy();
+    closeClients();
     await expect.poll(async () => (await open(port)).ping()).toMatch(/^-NOAUTH/);
   });
 });

@@ -5,15 +5,31 @@ const MIB = 1024 * 1024;
 
 afterEach(() => vi.restoreAllMocks());
 
-/** The times of the collections of a 1 GiB member during a minute, in seconds. */
-function collectionsOf(containerMib: number, residentMibAt: (nowMs: number) => number): number[] {
+type MibAt = (nowMs: number) => number;
+
+/** The times of the collections and heap trims of a 1 GiB member during a minute, in seconds. */
+function run(
+  containerMib: number,
+  residentMibAt: MibAt,
+  connectionMibAt: MibAt = () => 0,
+): { collections: number[]; trims: number[] } {
   let nowMs = 0;
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(containerMib * MIB);
   vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => residentMibAt(nowMs) * MIB);
-  const seconds: number[] = [];
-  const watch = new GarbageWatch(1024 * MIB, () => seconds.push(nowMs / 1000));
-  for (nowMs = 1000; nowMs <= 60_000; nowMs += 100) watch.check(nowMs);
-  return seconds;
+  const collections: number[] = [];
+  const trims: number[] = [];
+  const watch = new GarbageWatch(
+    1024 * MIB,
+    () => void collections.push(nowMs / 1000),
+    () => void trims.push(nowMs / 1000),
+  );
+  for (nowMs = 1000; nowMs <= 60_000; nowMs += 100)
+    watch.check(nowMs, connectionMibAt(nowMs) * MIB);
+  return { collections, trims };
+}
+
+function collectionsOf(containerMib: number, residentMibAt: MibAt): number[] {
+  return run(containerMib, residentMibAt).collections;
 }
 
 test('a member with little free memory collects again without growth, at growing intervals', () => {
@@ -27,4 +43,20 @@ test('a member with enough free memory, or without a cgroup limit, does not', ()
 
 test('a member at its limit collects before growth uses up the free memory', () => {
   expect(collectionsOf(1024, (nowMs) => (nowMs < 1500 ? 1044 : 1054))[1]).toBe(1.5);
+});
+
+test('the heap is trimmed after a collection and at the next check, if memory is scarce', () => {
+  expect(run(1024, () => 1000).trims.slice(0, 4)).toEqual([1, 1.1, 2, 2.1]);
+  expect(run(0, () => 1000).trims).toEqual([]);
+});
+
+test('closing many connections causes a collection and a trim, but only near the limit', () => {
+  const closeAt20: MibAt = (nowMs) => (nowMs < 20_000 ? 50 : 0);
+  expect(run(0, () => 1000, closeAt20)).toEqual({ collections: [1, 20], trims: [20, 20.1] });
+  expect(run(1024, () => 800, closeAt20)).toEqual({ collections: [], trims: [] });
+});
+
+test('short-lived connections cause at most one collection a second', () => {
+  const churn: MibAt = (nowMs) => (nowMs % 200 === 0 ? 0 : 10);
+  expect(run(0, () => 1000, churn).collections.slice(0, 4)).toEqual([1, 2, 3, 4]);
 });

@@ -6,13 +6,16 @@
  * is close to the limit and has grown since the last one.
  *
  * Buffers also become garbage without any growth, when their connections close, and V8 may never collect them on a
- * quiet member. So while little memory is free, the member also collects at growing intervals.
+ * quiet member. So while little memory is free, the member also collects at growing intervals. It also
+ * collects when many connections have closed. In both cases it then returns the free pages of the C heap to the kernel.
+ * Other collections keep those pages, because a busy member needs them again at once.
  *
  * The young generation is never collected away: under load it grows to 64 MiB. On a small member it is stopped earlier.
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { mallocTrim } from './malloc-trim.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
@@ -22,6 +25,8 @@ const GROWTH_BYTES = 24 * MIB;
 const LEAST_GROWTH_BYTES = 8 * MIB;
 /** With less than this part of the cgroup's limit free, collections are repeated without growth. */
 const SCARCE_FRACTION = 0.2;
+/** The fixed costs of closed connections that justify a collection: once a second, unless memory is scarce. */
+const CLOSED_BYTES = 4 * MIB;
 const FIRST_REPEAT_MS = 1000;
 const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
@@ -41,43 +46,73 @@ export class GarbageWatch {
   #lowestBytes = 0;
   /** The resident size when the young generation was last measured, or the lowest since then. */
   #measuredAtBytes = 0;
+  /** The highest fixed costs of connections since the last collection. */
+  #mostConnectionBytes = 0;
+  /** V8 frees buffers in the background after a collection, so the next check trims again. */
+  #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
   #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
+  readonly #trim: () => void;
 
   /** @param memoryLimitBytes 0 for no limit. */
-  constructor(memoryLimitBytes: number, collect: () => void = collectGarbage) {
+  constructor(memoryLimitBytes: number, collect = collectGarbage, trim = mallocTrim) {
     this.#collect = collect;
+    this.#trim = trim;
     const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;
     this.#limitsYoungGeneration = limit < SMALL_MEMBER_BYTES;
     this.#thresholdBytes = Math.max(limit - MARGIN_BYTES, limit * 0.75);
   }
 
-  /** Call it often, between commands. */
-  check(nowMs: number): void {
+  /**
+   * Call it often, between commands.
+   *
+   * @param connectionBytes the fixed costs of the open client connections.
+   */
+  check(nowMs: number, connectionBytes: number): void {
     if (nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
     this.#checkedAtMs = nowMs;
-    const residentBytes = process.memoryUsage.rss();
-    this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
+    if (this.#trimsAgain) this.#trim();
+    this.#trimsAgain = false;
+    const residentBytes = this.#measure();
     if (this.#limitsYoungGeneration && residentBytes > this.#measuredAtBytes + MIB) {
       this.#measuredAtBytes = residentBytes;
       this.#limitYoungGeneration();
     }
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
+    this.#mostConnectionBytes = Math.max(this.#mostConnectionBytes, connectionBytes);
     if (residentBytes < this.#thresholdBytes) return;
     const growthBytes = Math.max(LEAST_GROWTH_BYTES, Math.min(GROWTH_BYTES, this.freeBytes / 2));
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
     const isScarce = this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
-    if (!hasGrown && !(isScarce && nowMs - this.#collectedAtMs >= this.#repeatAfterMs)) return;
+    const elapsedMs = nowMs - this.#collectedAtMs;
+    const isRepeatDue = isScarce && elapsedMs >= this.#repeatAfterMs;
+    const haveClosed =
+      connectionBytes <= this.#mostConnectionBytes - CLOSED_BYTES &&
+      (isScarce || elapsedMs >= FIRST_REPEAT_MS);
+    if (!hasGrown && !haveClosed && !isRepeatDue) return;
     this.#collect();
+    if (isScarce || haveClosed) {
+      this.#trim();
+      this.#trimsAgain = true;
+    }
+    this.#mostConnectionBytes = connectionBytes;
     this.#collectedAtMs = nowMs;
-    this.#repeatAfterMs = hasGrown
-      ? FIRST_REPEAT_MS
-      : Math.min(LONGEST_REPEAT_MS, 2 * this.#repeatAfterMs);
-    this.#lowestBytes = process.memoryUsage.rss();
+    this.#repeatAfterMs =
+      hasGrown || haveClosed
+        ? FIRST_REPEAT_MS
+        : Math.min(LONGEST_REPEAT_MS, 2 * this.#repeatAfterMs);
+    this.#lowestBytes = this.#measure();
+  }
+
+  /** Updates {@link freeBytes} and returns the resident size. */
+  #measure(): number {
+    const residentBytes = process.memoryUsage.rss();
+    this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
+    return residentBytes;
   }
 
   #limitYoungGeneration(): void {

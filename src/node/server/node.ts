@@ -404,7 +404,7 @@ export class Node implements NodeFacts {
       ticked: ({ raft, host }, nowMs) => {
         this.#neighbours.tick(raft, nowMs);
         this.#sentinel?.tick();
-        garbage.check(nowMs);
+        garbage.check(nowMs, host.clientMemory.fixedBytes);
         host.clientMemory.freeBytes = garbage.freeBytes;
       },
       // clients of slots that have come wait at the former owner until it knows

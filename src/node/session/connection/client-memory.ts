@@ -124,7 +124,7 @@ export class MemoryShare {
 export class ClientMemory {
   /** Connections that were closed to free memory. */
   evictedCount = 0;
-  /** The cgroup's limit less the process' memory, as the shell last measured it. Fragmentation makes it shrink. */
+  /** The cgroup's limit less the process' memory, as the shell last measured it. */
   freeBytes = Number.POSITIVE_INFINITY;
   /** Buffers take more than a quarter of their limit. */
   isTight = false;
@@ -154,6 +154,11 @@ export class ClientMemory {
 
   get usedBytes(): number {
     return this.#fixedBytes + this.#bufferBytes + this.#limits().sharedBytes;
+  }
+
+  /** The fixed costs of all open connections. */
+  get fixedBytes(): number {
+    return this.#fixedBytes;
   }
 
   /** The current limit of {@link usedBytes}; 0 for none. */
