@@ -67,7 +67,7 @@ export class GarbageWatch {
   }
 
   /**
-   * Call it often, between commands.
+   * Call it often.
    *
    * @param connectionBytes the fixed costs of the open client connections.
    */

@@ -404,8 +404,12 @@ export class Node implements NodeFacts {
       ticked: ({ raft, host }, nowMs) => {
         this.#neighbours.tick(raft, nowMs);
         this.#sentinel?.tick();
-        garbage.check(nowMs, host.clientMemory.fixedBytes);
-        host.clientMemory.freeBytes = garbage.freeBytes;
+        const { clientMemory } = host;
+        clientMemory.measureFreeBytes ??= () => {
+          garbage.check(clock.monotonicMs(), clientMemory.fixedBytes);
+          return garbage.freeBytes;
+        };
+        clientMemory.freeBytes = clientMemory.measureFreeBytes();
       },
       // clients of slots that have come wait at the former owner until it knows
       slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),

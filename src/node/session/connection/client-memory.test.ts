@@ -96,3 +96,20 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
   fill();
   expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([333, 598 * KIB]);
 });
+
+test('growing buffers cause a measurement of the free memory before the next tick', () => {
+  const host = smallHost();
+  const { clientMemory } = host;
+  host.clientLimits = { ...host.clientLimits, clientBytes: 80 * KIB * KIB };
+  clientMemory.refresh();
+  let measuredCount = 0;
+  clientMemory.measureFreeBytes = () => {
+    measuredCount++;
+    return 0;
+  };
+  const readers = Array.from({ length: 3 }, () => slowReader(host, KIB * KIB));
+  expect(measuredCount).toBe(0);
+  while (readers.length < 12) readers.push(slowReader(host, KIB * KIB));
+  expect(measuredCount).toBe(3);
+  expect(clientMemory.isOver).toBe(true);
+});

@@ -40,6 +40,8 @@ const MOST_BUFFER_SHARE = 4 / 5;
 const LEAST_BUFFER_BYTES = 8 * KIB * KIB;
 /** With less free memory than this, only a few connections are accepted. */
 const CONNECTION_RESERVE_BYTES = 16 * KIB * KIB;
+/** Free memory is measured again after buffers have grown by this much, because one tick can serve all connections. */
+const MEASURED_GROWTH_BYTES = 4 * KIB * KIB;
 /** Copies of a request that exist while it is executed and logged. */
 const REQUEST_COPIES = 4;
 /** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
@@ -105,6 +107,7 @@ export class MemoryShare {
   /** As {@link measure}, but may close any connection, including this one. */
   update(): void {
     this.measure();
+    if (this.#account.hasGrown) this.#account.measureAfterGrowth();
     if (this.#account.isOver) this.#account.evictIfFull();
   }
 
@@ -126,6 +129,8 @@ export class ClientMemory {
   evictedCount = 0;
   /** The cgroup's limit less the process' memory, as the shell last measured it. */
   freeBytes = Number.POSITIVE_INFINITY;
+  /** Measures {@link freeBytes} between two ticks. It may collect garbage. Null if the shell does not measure. */
+  measureFreeBytes: (() => number) | null = null;
   /** Buffers take more than a quarter of their limit. */
   isTight = false;
   /** Buffers take more than their limit. */
@@ -138,6 +143,8 @@ export class ClientMemory {
   #bufferBytes = 0;
   /** The part of the buffers that belongs to evicted connections, whose sockets are about to close. */
   #evictedBytes = 0;
+  /** The sum of all increases of buffers since the last refresh. */
+  #grownBytes = 0;
   // As of the last refresh.
   #bufferLimitBytes = Number.POSITIVE_INFINITY;
   #replyBytes = 0;
@@ -214,6 +221,7 @@ export class ClientMemory {
     );
     this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
     this.#replyBytes = replyBytes;
+    this.#grownBytes = 0;
     this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * FIXED_SHARE);
     this.#evaluate();
   }
@@ -243,7 +251,18 @@ export class ClientMemory {
 
   // For MemoryShare only.
 
+  get hasGrown(): boolean {
+    return this.#grownBytes >= MEASURED_GROWTH_BYTES;
+  }
+
+  measureAfterGrowth(): void {
+    if (this.measureFreeBytes === null) return;
+    this.freeBytes = this.measureFreeBytes();
+    this.refresh();
+  }
+
   count(share: MemoryShare, bytes: number): void {
+    if (bytes > share.countedBytes) this.#grownBytes += bytes - share.countedBytes;
     this.#bufferBytes += bytes - share.countedBytes;
     share.countedBytes = bytes;
     if (bytes === 0) this.#unlist(share);
