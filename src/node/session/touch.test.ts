@@ -4,7 +4,7 @@ import { type TestClient, TestHost } from './testing/host.ts';
 /** Seconds since the last access. */
 const idle = (client: TestClient, key: string): string => client.send('object', 'idletime', key);
 
-test('CLIENT NO-TOUCH: reads and changes leave the last access of a key, but TOUCH does not', () => {
+test('with CLIENT NO-TOUCH, only TOUCH updates the last access time of a key', () => {
   const host = new TestHost();
   const [quiet, other] = [host.connect(), host.connect()];
   expect(quiet.send('client', 'no-touch', 'on')).toBe('+OK\r\n');

@@ -3,7 +3,7 @@ import { utf8 } from '#base/bytes.ts';
 import { sha256 } from '#node/acl/sha256.ts';
 import { OPEN_USER, slotOfText, TestHost } from './testing/host.ts';
 
-test('commands are queued and run by EXEC, a failing one among them included', () => {
+test('EXEC runs all queued commands, even if one fails', () => {
   const client = new TestHost().connect();
   expect(client.send('multi')).toBe('+OK\r\n');
   expect(client.send('set', 'k', 'v')).toBe('+QUEUED\r\n');
@@ -33,7 +33,7 @@ test('W4: EXEC is one unit; its reply waits for all that its commands wait for',
   expect(client.connection.take()).toBe('*2\r\n$1\r\nv\r\n$1\r\nv\r\n');
 });
 
-test('W2: a whole-keyspace read inside EXEC makes it wait for the newest index', () => {
+test('W2: a whole-keyspace read inside EXEC makes it wait for the newest batch', () => {
   const host = new TestHost();
   host.durable = true;
   host.connect().send('set', 'k', 'v');
@@ -57,7 +57,7 @@ test('a command that cannot be queued breaks the transaction', () => {
   }
 });
 
-test('nested MULTI, and WATCH inside, are errors that break nothing', () => {
+test('nested MULTI and WATCH inside MULTI are errors that do not abort the transaction', () => {
   const client = new TestHost().connect();
   client.send('multi');
   expect(client.send('multi')).toBe('-ERR MULTI calls can not be nested\r\n');
@@ -92,7 +92,7 @@ test('WATCH: EXEC answers null when a watched key was changed by anyone', () => 
   expect(client.send('exec')).toBe('*-1\r\n');
 });
 
-test('WATCH of many keys looks at each once', () => {
+test('WATCH scales to many keys', () => {
   const host = new TestHost();
   host.limits = { ...host.limits, queryBufferBytes: 2 ** 30 };
   const client = host.connect();
@@ -105,7 +105,7 @@ test('WATCH of many keys looks at each once', () => {
   expect(client.send('exec')).toBe('*-1\r\n');
 });
 
-test('WATCH: nothing changed, EXEC runs, and the watch is over', () => {
+test('WATCH: EXEC runs if nothing changed, and EXEC, UNWATCH, RESET and DISCARD end the watch', () => {
   const host = new TestHost();
   const client = host.connect();
   const other = host.connect();
@@ -146,7 +146,7 @@ test('W2: an EXEC that a watched key aborted waits for the write that changed it
   expect(client.connection.take()).toBe('*-1\r\n');
 });
 
-test('a watched key whose time passes counts as changed', () => {
+test('a watched key that expires counts as changed', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('set', 'k', 'v', 'px', '100');
@@ -157,7 +157,7 @@ test('a watched key whose time passes counts as changed', () => {
   expect(client.send('exec')).toBe('*-1\r\n');
 });
 
-test('the slots of all queued commands are asked about together', () => {
+test('the slots of all queued commands are checked together', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('multi');
@@ -174,7 +174,7 @@ test('the slots of all queued commands are asked about together', () => {
   expect(client.send('exec')).toMatch(/^-EXECABORT/);
 });
 
-test('rights are checked again when EXEC runs', () => {
+test('permissions are checked again when EXEC runs', () => {
   const app = {
     name: 'app',
     on: true,
@@ -194,7 +194,7 @@ test('rights are checked again when EXEC runs', () => {
   );
 });
 
-test('a queue has a limit', () => {
+test('a transaction that exceeds the size limit closes the connection', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('multi');

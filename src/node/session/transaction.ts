@@ -1,4 +1,4 @@
-/** MULTI's queue and WATCH's keys of one connection. */
+/** Holds one connection's transaction state: the commands queued by MULTI and the keys of WATCH. */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
@@ -47,10 +47,10 @@ export class Transaction {
   bytes = 0;
   /** Memory of the watched keys, in bytes. */
   watchBytes = 0;
-  /** A watched key has changed with its whole database. */
+  /** SWAPDB has changed a watched key. */
   #swapped = false;
   #args: PackedArguments | null = null;
-  /** By key. */
+  /** Keyed by stored key name. */
   readonly #watched = new Map<string, WatchToken>();
 
   get memoryBytes(): number {
@@ -61,22 +61,22 @@ export class Transaction {
     return this.#watched.size;
   }
 
-  /** Something queued changes keys. */
+  /** A queued command changes keys. */
   get writes(): boolean {
     return this.entries.some((entry) => entry.isWrite);
   }
 
-  /** Something queued may change keys although it is no write command: a script, or PFCOUNT. */
+  /** A queued command may change keys although it is not a write command: a script, or PFCOUNT. */
   get mayReplicate(): boolean {
     return this.entries.some((entry) => entry.mayReplicate);
   }
 
-  /** Something queued changes keys of any slot. */
+  /** A queued command changes keys of all slots. */
   get writesAll(): boolean {
     return this.entries.some((entry) => entry.isWrite && !entry.hasKeys);
   }
 
-  /** Something queued reads or changes the keyspace. */
+  /** A queued command reads or changes the keyspace. */
   get touchesKeyspace(): boolean {
     return this.entries.some((entry) => entry.touchesKeyspace);
   }
@@ -121,14 +121,14 @@ export class Transaction {
     this.watchBytes = 0;
   }
 
-  /** As {@link anyModified} of changes alone, and nothing is noted: for CLIENT LIST. */
+  /** Like {@link anyModified}, but ignores expiry and records no hazard. For CLIENT LIST. */
   isOutdated(keyspace: Keyspace): boolean {
     return this.#swapped || this.#watched.values().some((token) => keyspace.changedSince(token));
   }
 
   /**
-   * Has a watched key changed, or expired, since it was watched? The keyspace notes what it looks at, so that
-   * the reply of EXEC waits for the last effects on these keys (rule W2).
+   * Whether a watched key has changed or expired since WATCH. The keyspace records these lookups, so the reply to EXEC
+   * waits for the last effects on the keys (W2).
    */
   anyModified(keyspace: Keyspace): boolean {
     if (this.#swapped) return true;
@@ -137,8 +137,8 @@ export class Transaction {
   }
 
   /**
-   * The databases in these places are about to swap them. As in Redis a watched key that is in either changes by that;
-   * one that is in neither is watched on, in its database.
+   * Called before SWAPDB exchanges two physical databases. As in Redis, a watched key that exists in either one counts
+   * as changed. A key that exists in neither stays watched in its logical database.
    */
   databasesSwap(keyspace: Keyspace, one: number, other: number): void {
     const twins: Uint8Array[] = [];
@@ -162,12 +162,12 @@ export class Transaction {
   }
 }
 
-/** With no more arguments a command has a single element, whose effect is about as large as the request. */
+/** A command with at most this many arguments has one element, so its effect is about as large as the request. */
 const FEW_ARGUMENTS = 4;
 
 /**
- * Bytes that keys take in the effects of a command with many elements: each element's effect names the key. So a
- * request of 1 MB may mean 100 GB of log.
+ * Estimates the bytes that the key takes in the effects of a command with many elements. Each element's effect repeats
+ * the key, so a request of 1 MB could produce 100 GB of log.
  */
 export function keyBytesInEffects({ isWrite, keyAt }: CommandEntry, args: Arguments): number {
   return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
 
-/** Clocks that tests move. */
+/** Clocks that the tests advance manually. */
 class HandClock {
   monotonic = 1000;
   wall = 1_700_000_000_000;
@@ -14,14 +14,14 @@ class HandClock {
     return this.wall;
   }
 
-  /** Time passes; the monotonic clock stands for the last part of it. */
+  /** Advances time by `durationMs`, during `standsMs` of which the monotonic clock is stopped. */
   pass(durationMs: number, standsMs = 0): void {
     this.wall += durationMs;
     this.monotonic += durationMs - standsMs;
   }
 }
 
-test('a suspended machine is noticed once, with how long it stood', () => {
+test('a suspended machine is detected once, with the length of the suspension', () => {
   const clock = new HandClock();
   const guard = new ClockGuard(clock, 20);
   clock.pass(100);
@@ -39,7 +39,7 @@ test('a wall clock that is set back is noticed', () => {
   expect([guard.jumped(), guard.lastJumpMs]).toEqual([true, -60_000]);
 });
 
-test('small steps add up: no lease is longer by more than is tolerated', () => {
+test('small clock steps add up, so that no lease is extended by more than the tolerance', () => {
   const clock = new HandClock();
   const guard = new ClockGuard(clock, 20);
   let unnoticedMs = 0;
@@ -51,7 +51,7 @@ test('small steps add up: no lease is longer by more than is tolerated', () => {
   expect(unnoticedMs).toBeLessThanOrEqual(20);
 });
 
-test('a slow drift is no jump, however long it goes on', () => {
+test('a slow drift is never a jump', () => {
   const clock = new HandClock();
   const guard = new ClockGuard(clock, 20);
   for (let look = 0; look < 10_000; look++) {
@@ -60,7 +60,7 @@ test('a slow drift is no jump, however long it goes on', () => {
   }
 });
 
-test('the tolerance is well below what a lease is shorter than a promise', () => {
+test('the tolerance is well below the margin between the lease and the election timeout', () => {
   expect(clockToleranceMs(250, 400, 0.8)).toBeCloseTo(20);
   expect(clockToleranceMs(10, 400, 0.8)).toBe(10);
 });

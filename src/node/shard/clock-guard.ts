@@ -1,13 +1,13 @@
 /**
- * Notices when wall and monotonic clock move apart: the machine was suspended (the monotonic clock stood
- * still while a lease ran out for everybody else) or somebody set the time. Rule W5.
+ * Detects jumps between the wall clock and the monotonic clock (W5). A jump means that the time was set, or that the
+ * machine was suspended and the lease may have expired while the monotonic clock was stopped.
  *
- * Small steps must not add up unnoticed within a lease, so what is compared with is not the last look: it follows
- * what is seen at a limited rate.
+ * Small steps must not add up unnoticed within a lease. The reference offset therefore follows the observed offset at a
+ * limited rate, instead of being reset at each check.
  */
 import type { Clock } from '#base/clock.ts';
 
-/** How fast clocks may drift apart without that being a jump, as a part of the time that passes. */
+/** The drift that does not count as a jump, as a fraction of the elapsed time. */
 const FOLLOWED_PART = 0.05;
 
 export class ClockGuard {
@@ -18,7 +18,7 @@ export class ClockGuard {
   #offsetMs: number;
   #lookedMs: number;
 
-  /** @param toleranceMs what goes unnoticed, drift apart (clock slewing, rounding). */
+  /** @param toleranceMs the largest difference, beyond the allowed drift, that is ignored (clock slewing, rounding). */
   constructor(clock: Clock, toleranceMs: number) {
     this.#clock = clock;
     this.#toleranceMs = toleranceMs;
@@ -26,7 +26,7 @@ export class ClockGuard {
     this.#offsetMs = clock.wallMs() - this.#lookedMs;
   }
 
-  /** True once for each jump since the last look. */
+  /** Returns true once for each jump since the last check. */
   jumped(): boolean {
     const nowMs = this.#clock.monotonicMs();
     const offsetMs = this.#clock.wallMs() - nowMs;
@@ -44,8 +44,8 @@ export class ClockGuard {
 }
 
 /**
- * What a {@link ClockGuard} may leave unnoticed: a quarter of what a lease is shorter than the promise that it rests
- * on. The rest is for clocks that run at different rates.
+ * Returns the tolerance of a {@link ClockGuard}: at most a quarter of the margin between the lease and the election
+ * timeout. The rest of the margin covers clocks that run at different rates.
  */
 export function clockToleranceMs(
   clockJumpMs: number,

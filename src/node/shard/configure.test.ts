@@ -4,7 +4,7 @@ import { memberOptionsOf } from './configure.ts';
 
 const OPTIONS = withDefaults({ member: 'a', shard: '0001', cluster: 'shop', dataDir: '/data' });
 
-test('commands of plain clients wait for a primary for longer than a loaded machine needs to find one', () => {
+test('in standalone mode, commands wait for a primary for longer than an election takes under load', () => {
   const patienceMs = (clusterMode: 'yes' | 'no', isWhole = true): number =>
     memberOptionsOf({ ...OPTIONS, clusterMode }, 2 ** 20, { isWhole }).limits.leaderlessParkMs;
   expect(patienceMs('no')).toBe(10_000);

@@ -1,4 +1,4 @@
-/** From the option table to what the member and its Raft core are told. */
+/** Derives the options of the member and of its Raft core from the node's option table. */
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import { ServerSettings } from '#node/commands/server/settings.ts';
 import { engineOf } from '#node/commands/server/version.ts';
@@ -14,22 +14,22 @@ import type { Ownership } from './slots/ownership.ts';
 
 const MIB = 1024 * 1024;
 /**
- * Entries on their way to one follower. A large unit leaves in pieces of this, each when the one before it is on the
- * follower's disk: copied at once it would keep the command thread from everybody else.
+ * The limit on unacknowledged entry bytes per follower. A large unit is sent in pieces of this size, each after the
+ * previous one is on the follower's disk. Copying it all at once would block the command thread.
  */
 const MOST_SENT_AHEAD_BYTES = 16 * MIB;
 
 /**
- * For how many election timeouts commands wait for a primary. Clients of a cluster can ask another member, and know
- * what CLUSTERDOWN means. The others are closed, and may wait for long before they connect again.
+ * The number of election timeouts for which commands wait for a primary. Cluster clients understand CLUSTERDOWN and can
+ * try another member. Standalone clients are disconnected instead and may be slow to reconnect, so they wait longer.
  */
 const PATIENCE = 3;
 const PLAIN_PATIENCE = 25;
 
 /**
- * A shard of several is in cluster mode whatever was asked for: without slots it would take keys of the others.
+ * A shard that does not own all slots always uses cluster mode. Otherwise it would accept the keys of other shards.
  *
- * @param maxPayloadBytes most bytes that one entry may have on this disk.
+ * @param maxPayloadBytes the largest entry payload that this disk accepts.
  */
 export function memberOptionsOf(
   options: Options,
@@ -98,7 +98,7 @@ export function commandLimitsOf(budget: MemoryBudget): CommandLimits {
   };
 }
 
-/** All but what the member itself brings along: its id, and its ports. */
+/** Returns the Raft options, except for the member's ID and ports. */
 export function raftOptionsOf(
   options: Options,
 ): Omit<RaftOptions, 'id' | 'random' | 'reader' | 'freeBytes' | 'votePort'> {
@@ -116,7 +116,7 @@ export function raftOptionsOf(
   };
 }
 
-/** What a member goes by until it has the settings of the log. */
+/** Returns the settings that a member uses until it has applied those of the log. */
 export function settingsOf(options: MemberOptions, encodings: EncodingLimits): ServerSettings {
   const { limits } = options;
   const settings = new ServerSettings(encodings);
@@ -127,7 +127,7 @@ export function settingsOf(options: MemberOptions, encodings: EncodingLimits): S
   return settings;
 }
 
-/** How much later than others a member stands that could not serve if it won. */
+/** Returns the extra election delay of a member that could not serve clients if it won. */
 export function standDelayOf({ identity, raft }: MemberOptions, rebuilding: boolean): number {
   if (identity.kind === 'log') return raft.standDelayMs;
   return rebuilding ? raft.standDelayMs / 2 : 0;

@@ -1,10 +1,11 @@
 /**
- * Names and addresses of this shard's members, from whoever knows: the bootstrap record, the operator's
- * hints, and hellos on peer links (the newest word wins). Only hints: safety never depends on an address.
+ * Tracks the names and addresses of this shard's members and builds the shard's descriptor. The sources are the
+ * bootstrap record, the operator's hints and the hellos on peer links; the newest information wins. Safety never
+ * depends on an address.
  *
- * The log says which memberIds there are (Raft's config entries) and nothing else of them. Names and kinds are not
- * logged: nothing that must be right rests on them. A leader that looks for a member to hand over to asks only
- * those that it hears, and who is heard has said hello with its kind; a name only tells people whom is meant.
+ * The log records only memberIds, in Raft's config entries. Names and kinds are not logged, because correctness does
+ * not depend on them. A leader picks a switchover target only among reachable members, and these have declared their
+ * kind in their hello. Names are only for display.
  */
 import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
 import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
@@ -21,13 +22,13 @@ export interface MemberAddress {
   readonly clientPort: number;
   /** 0 while unknown, and for a member that has none. */
   readonly pulsePort: number;
-  /** Where it answers as a Sentinel; 0: nowhere; absent where that is not said. */
+  /** The Sentinel port; 0 if the member has none; absent if the source does not report it. */
   readonly sentinelPort?: number;
-  /** Up to which format level it reads the log; absent where that is not said. */
+  /** The highest format level that the member reads; absent if the source does not report it. */
   readonly formatLevel?: number;
 }
 
-/** Where the pulse of a member is. */
+/** The address of a member's heartbeat thread. */
 export interface PulseAddress {
   readonly memberId: string;
   readonly name: string;
@@ -38,29 +39,29 @@ export interface PulseAddress {
 export interface DirectoryOptions {
   readonly shard: string;
   readonly ownership: Ownership;
-  /** Clients reach all members by TLS, or none. */
+  /** Clients use TLS for all members or for none. */
   readonly clientTls: boolean;
-  /** Silence in milliseconds after which the primary calls a member offline. */
+  /** The primary marks a member offline after this many milliseconds without contact. */
   readonly offlineMs: number;
 }
 
-/** How often it is judged who is online; a change of term, members or slots is seen at once. */
+/** The interval between checks of which members are online. Changes of term, members or slots are seen immediately. */
 const LOOK_MS = 100;
 
 export class Directory {
-  /** Rises with all that is learnt. */
+  /** Increases with each update. */
   revision = 0;
-  /** memberIds of those who hold no keyspace. */
+  /** The memberIds of the log members. */
   readonly logMembers = new Set<string>();
-  /** By memberId what each has said of itself. */
+  /** The format level that each member has reported, by memberId. */
   readonly formatLevels = new Map<string, number>();
   readonly #options: DirectoryOptions;
   readonly #members = new Map<string, MemberAddress>();
-  /** By name: where clients find a member, if not where members do. */
+  /** By member name, the host for clients if it differs from the host for peers. */
   #clientHosts: ReadonlyMap<string, string> = new Map();
   #version = 0;
   #published = '';
-  /** What the last look was at, so that most ticks need none. */
+  /** The time and inputs of the last check, so that most ticks can skip it. */
   #lookedAtMs = Number.NEGATIVE_INFINITY;
   #lookedTerm = 0;
   #lookedConfigIndex = 0;
@@ -70,7 +71,7 @@ export class Directory {
     this.#options = options;
   }
 
-  /** Takes what is said of a member; what it leaves out stays. */
+  /** Merges information about a member. Missing fields keep their values. */
   learn(address: MemberAddress): void {
     const known = this.#members.get(address.memberId);
     const clientPort = address.clientPort || (known?.clientPort ?? 0);
@@ -84,18 +85,18 @@ export class Directory {
     this.#lookedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Where clients find members, by name; whoever is not among them is found where members find it. */
+  /** Sets the hosts for clients, by member name. Other members advertise their peer host. */
   setClientHosts(hosts: ReadonlyMap<string, string>): void {
     this.#clientHosts = hosts;
     this.#lookedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** '' when it was never heard of. */
+  /** Returns '' for an unknown member. */
   nameOf(memberId: string): string {
     return this.#members.get(memberId)?.name ?? '';
   }
 
-  /** Where the pulses of all other present members are, as far as they have told. */
+  /** Returns the known heartbeat addresses of all other current members. */
   pulses(raft: Raft): PulseAddress[] {
     const { voters, learners } = raft.membership;
     const found: PulseAddress[] = [];
@@ -107,7 +108,7 @@ export class Directory {
     return found;
   }
 
-  /** The shard as it is known before its first primary has spoken. */
+  /** Returns the shard's descriptor for the time before its first primary has published one. */
   initial(voters: readonly string[]): ShardDescriptor {
     return this.#descriptor(0, '', voters, () => ({ role: 'unknown', state: 'loading' }));
   }
@@ -175,7 +176,7 @@ export class Directory {
     };
   }
 
-  /** The first is for clients. */
+  /** The first endpoint is the one for clients. */
   #endpointsOf({ name, kind, host, clientPort, sentinelPort = 0 }: MemberAddress): Endpoint[] {
     if (kind === 'log' || clientPort === 0) return [];
     const { ownership, clientTls: tls } = this.#options;

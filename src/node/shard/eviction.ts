@@ -1,4 +1,7 @@
-/** Evicting keys (`maxmemory-policy`): by which rules, and what commands leave of it to the ticks of a primary. */
+/**
+ * Derives the eviction rules from the settings (`maxmemory-policy`), and evicts keys in the background on a primary's
+ * ticks.
+ */
 import type { Clock } from '#base/clock.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { type EvictionRules, isEvictionPolicy } from '#node/keyspace/memory/eviction.ts';
@@ -18,7 +21,10 @@ export function evictionRules(settings: ServerSettings): EvictionRules {
   };
 }
 
-/** Evicts what is over the limit though no command asks for room, as when it has been lowered; 0 is no limit. */
+/**
+ * Evicts keys while memory is above the limit, even if no command needs memory, for example after the limit was
+ * lowered. 0 means no limit.
+ */
 export function evictOver(keyspace: Keyspace, limitBytes: number, clock: Clock): void {
   if (limitBytes === 0 || keyspace.eviction.isOff || keyspace.memoryBytes <= limitBytes) return;
   const endMs = clock.monotonicMs() + MOST_MS;

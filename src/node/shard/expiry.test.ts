@@ -12,7 +12,7 @@ function fill(keyspace: Keyspace, count: number, turn = 0): void {
   }
 }
 
-test('a tick does more while keys past their time are left, and as much as its effort says when none is', () => {
+test('each tick deletes more while expired keys remain, then returns to the configured effort', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   const expiry = new Expiry(keyspace, STANDING);
   const deletedIn = (ticks: number, effort = 1): number[] =>
@@ -30,7 +30,7 @@ test('a tick does more while keys past their time are left, and as much as its e
   expect(deletedIn(2, 10)).toEqual([6000, 1000]);
 });
 
-test('keys go as fast as they come when long turns make ticks rare', () => {
+test('expiry keeps up with new keys when long iterations delay ticks', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   let nowMs = 0;
   const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });
@@ -43,7 +43,7 @@ test('keys go as fast as they come when long turns make ticks rare', () => {
   }
 });
 
-test('a rest with nothing left to do is not made up for', () => {
+test('ticks missed while there was no backlog are not made up for', () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   let nowMs = 0;
   const expiry = new Expiry(keyspace, { ...STANDING, monotonicMs: () => nowMs });

@@ -1,15 +1,15 @@
 /**
- * Deleting what is past its time, a bounded part in every tick of a primary. While more is past its time than a tick
- * gets done, the next ones take longer, so that keys do not come faster than they go.
+ * Implements active expiry: each tick of a primary deletes expired keys within a time budget. The budget grows while
+ * there is a backlog, so that deletion keeps up with expiry.
  */
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { MissedTicks, TICK_MS } from './missed-ticks.ts';
 
 const KEYS_IN_A_STEP = 200;
-/** Also a bound where the clock stands still while a tick runs. */
+/** Also bounds the work if the clock does not advance during a tick. */
 const STEPS_IN_A_MS = 5;
-/** A fifth of the time between two ticks, and nearly two thirds. */
+/** The range of the budget: from a fifth of the tick interval to nearly two thirds. */
 const LEAST_MS = 2;
 const MOST_MS = 6;
 
@@ -32,13 +32,13 @@ export class Expiry {
     const leastMs = LEAST_MS + ((effort - 1) / 9) * (MOST_MS - LEAST_MS);
     this.#budgetMs = Math.max(this.#budgetMs, leastMs);
     const missed = this.#missed.take(this.#clock.monotonicMs()) - 1;
-    // to delete a key may take as long as to write it
+    // Deleting a key may take as long as writing it, so each missed tick adds a whole interval.
     const isDone = this.#deleteDue(this.#budgetMs + missed * TICK_MS);
     if (!isDone) this.#missed.leftOver(this.#clock.monotonicMs());
     this.#budgetMs = isDone ? leastMs : Math.min(MOST_MS, this.#budgetMs + 1);
   }
 
-  /** False when more is due. */
+  /** Returns false if expired keys remain. */
   #deleteDue(budgetMs: number): boolean {
     this.#keyspace.beginCommand();
     const endMs = this.#clock.monotonicMs() + budgetMs;

@@ -1,4 +1,4 @@
-/** Who a member is, fixed by the bootstrap record of its shard. */
+/** Defines a member's identity (cluster, shard, name, ID and kind), which the shard's bootstrap record fixes. */
 export interface MemberIdentity {
   readonly clusterId: string;
   readonly cluster: string;
@@ -7,9 +7,9 @@ export interface MemberIdentity {
   /** 16 lower-case hexadecimal digits. */
   readonly memberId: string;
   readonly kind: 'data' | 'log';
-  /** memberIds of members that hold no keyspace; follows what becomes known of newcomers. */
+  /** The memberIds of the log members. Updated as new members become known. */
   readonly logMembers: ReadonlySet<string>;
-  /** By memberId the format level that each has said to read; follows what becomes known. */
+  /** The format level that each member has reported, by memberId. Updated as members report it. */
   readonly formatLevels: ReadonlyMap<string, number>;
   /** Version of this program. */
   readonly version: string;

@@ -1,4 +1,7 @@
-/** A member as its own parts see it. Each part picks what it uses; `member.ts` implements and documents it. */
+/**
+ * Defines the interface through which the parts of a member access it. Each part picks what it uses; `member.ts`
+ * implements and documents it.
+ */
 import type { UserTable } from '#node/acl/users.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Ledger } from '#node/migration/ledger.ts';

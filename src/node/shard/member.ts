@@ -1,16 +1,17 @@
 /**
- * A member of a shard without its IO: Raft, keyspace, sessions and the write path between them
- * (docs/internals/write-path.md, W1 to W10). The shell feeds it bytes, ticks and completed disk requests, and
- * calls {@link Member.turn} once after each bout of clients' input, {@link Member.react} once after each bout of
- * peers' and the disk's; everything leaves through ports.
+ * Implements a shard member without any I/O: Raft, the keyspace, sessions and the write path between them
+ * (docs/internals/write-path.md, W1 to W10). The server feeds it input, ticks and disk completions. It calls
+ * {@link Member.turn} after client input and {@link Member.react} after peer or disk input. All output goes through
+ * ports.
  *
- * One turn: close the open batch if it is time → hand Raft's messages and entries to peers and disk → apply
- * what is committed → see whether the role changed → release replies, after a fresh look at the lease.
+ * One iteration: close the open batch if it is due → pass Raft's messages and entries to peers and disk → apply
+ * committed entries → update the role → check the lease and release replies.
  *
  * Invariants:
- * - a reply leaves only when every batch that it depends on is committed and, if it is a primary's, within
- *   the lease, judged by clocks read after the last command ran (W1, W2, W5);
- * - after a step-down nothing computed from the keyspace leaves (W6); role.ts has what else changes with the role.
+ * - A reply is sent only when every batch that it depends on is committed. A primary's reply also needs the lease,
+ *   checked against clocks read after the last command ran (W1, W2, W5).
+ * - After a step-down, nothing computed from the keyspace is sent (W6). role.ts handles the other effects of a role
+ *   change.
  */
 import type { UserTable } from '#node/acl/users.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -52,10 +53,10 @@ import { ServingHost } from './clients/serving.ts';
 import { SlotMoves } from './slots/migration.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
-/** Keys and elements freed, and looked at for compaction, in a tick: half a millisecond each. */
+/** The keys and elements that a tick frees, and those that it scans for compaction: half a millisecond each. */
 const SLICE_ELEMENTS = 2000;
 
-/** Why a change of the membership was refused, or that it is not known whether it was made. */
+/** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
 
 export class Member implements MemberState {
@@ -71,19 +72,19 @@ export class Member implements MemberState {
   readonly generations: Generations;
   readonly convergence: Convergence;
   users: UserTable;
-  /** Users of the settings that are left out; the others stand. */
+  /** The users in the settings that were skipped as invalid. */
   refusedUsers: readonly RefusedUser[] = [];
   /** The newest settings applied; null before the first. */
   settings: Settings | null = null;
-  /** Was level with its leader's commit index once since start (part of readiness). */
+  /** The member has reached its leader's commit index at least once since startup. Readiness requires this. */
   caughtUpOnce = false;
-  /** Content of the log may be of this format level, which every member reads; 0, 2 or 3. */
+  /** The format level that log entries may use, because every member reads it: 0, 2 or 3. */
   formatLevel = 0;
   /** Monotonic time of the last message from the leader; 0 when there was none. */
   leaderContactMs = 0;
-  /** The last tick has left memory to free, or to move together. */
+  /** The last tick left memory to free or to compact. */
   tidies = false;
-  /** Keys past their time are looked for; else only what is read goes (DEBUG SET-ACTIVE-EXPIRE). */
+  /** Active expiry is on. Otherwise keys expire only when they are accessed (DEBUG SET-ACTIVE-EXPIRE). */
   activeExpire = true;
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
@@ -95,7 +96,7 @@ export class Member implements MemberState {
   readonly #formatEntries: FormatEntries;
   readonly #pulse: PulseWatch;
   readonly #lastIndexAtStart: number;
-  /** The own disk has not got on for `diskStallMs`, as of the last tick. */
+  /** The local disk has made no progress for `diskStallMs`, as of the last tick. */
   #diskIsStalled = false;
   /** Monotonic time of the last tick. */
   #tickedMs = 0;
@@ -148,12 +149,15 @@ export class Member implements MemberState {
     this.host = new ServingHost(this, options, ports);
   }
 
-  /** Call every few milliseconds while there is something to do; {@link Pace} says when. */
+  /**
+   * Runs the periodic work. Call it every few milliseconds while the member is busy; {@link Pace} gives the interval.
+   */
   tick(): void {
     this.#pulse.tick(this.leaderContactMs);
     const now = this.#ports.clock.monotonicMs();
     this.#guardClock();
-    // what the disk finished while this thread was busy is heard of after this: what was late a tick ago counts
+    // Disk completions that arrived while this thread was busy are processed after this tick, so only a write that was
+    // already late at the previous tick counts.
     const unsyncedMs = this.#ports.disk.oldestUnsyncedMs(this.#tickedMs);
     const stalled = unsyncedMs > this.#options.limits.diskStallMs;
     this.#diskIsStalled = stalled;
@@ -184,19 +188,19 @@ export class Member implements MemberState {
     this.turn();
   }
 
-  /** Keys may go though no command deletes them: for their expiry, or for room. */
+  /** Whether this member may expire and evict keys now. */
   deletesByItself(nowMs: number): boolean {
     if (this.state !== 'primary' || this.parking || this.host.runner.scripts.paused) return false;
     if (this.slotMoves.moves.keepsKeys) return false;
     return !this.host.pause.isOn(nowMs);
   }
 
-  /** When the first key, or field, is past its time that this member deletes by itself; Infinity for never. */
+  /** Returns the time until this member must expire the next key or field; Infinity for never. */
   expiresInMs(nowMs: number): number {
     return this.deletesByItself(nowMs) ? this.keyspace.nextExpiryMs - this.shardTimeMs() : Infinity;
   }
 
-  /** A frame from another member arrived over a link that proved who it is; `bytes` are valid during the call. */
+  /** Handles a frame from an authenticated member. `bytes` is valid only during the call. */
   receive(fromMemberId: string, frameType: number, bytes: Uint8Array): void {
     const now = this.#ports.clock.monotonicMs();
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
@@ -231,7 +235,9 @@ export class Member implements MemberState {
     this.#ports.wakeAtOnce();
   }
 
-  /** Does all that can be done now; see the head of this file. Call after input, once a loop turn. */
+  /**
+   * Does all the work that is possible now; see the file header. Call it once per event-loop iteration, after input.
+   */
   turn(): void {
     this.host.turnStarted();
     this.#closeBatchIfDue();
@@ -244,15 +250,15 @@ export class Member implements MemberState {
   }
 
   /**
-   * Acts on what peers and disk have said. Leaves the batch open: what other clients have sent by now joins it,
-   * and it closes at the end of the loop turn.
+   * Processes input from peers and the disk. It leaves the batch open until the end of the event-loop iteration, so
+   * that commands that have already arrived can join it.
    */
   react(): void {
     this.#advance();
     this.slotMoves.run();
     const told = this.raft.tellReaders();
     this.#drainRaft();
-    // who sees a reply that leaves now is to find his write at a replica
+    // Notify replicas before replies are sent, so that a client that gets its reply finds its write on a replica.
     if (told) this.#ports.peers.flush();
     this.host.turnEnded();
     if (this.role.moveHandOver()) this.#drainRaft();
@@ -268,10 +274,13 @@ export class Member implements MemberState {
     this.role.update();
   }
 
-  /** Proposes users and parameters; the index once committed and applied, or null when not the primary. */
+  /**
+   * Proposes users and parameters. Resolves to the log index once it is committed and applied, or to null if this
+   * member is not the leader.
+   */
   propose(settings: Settings): Promise<number | null> {
     const now = this.#ports.clock.monotonicMs();
-    // settings may precede serving: a leader whose members admit nobody yet takes them
+    // Settings may precede serving: a leader accepts them even before it admits any client.
     const index = this.raft.ownTermCommitted
       ? this.raft.propose(KIND_SETTINGS, encodeSettings(settings), now)
       : 0;
@@ -282,8 +291,8 @@ export class Member implements MemberState {
   }
 
   /**
-   * Changes the membership by one member, as planned from that config index and term. The entry's index once it is
-   * committed; `Unknown` when this member led no more before that.
+   * Applies a single-member membership change that was planned at the given config index and term. Resolves to the
+   * entry's index once it is committed, or to `Unknown` if this member loses leadership first.
    */
   async changeMembership(
     change: MembershipChange,
@@ -301,18 +310,18 @@ export class Member implements MemberState {
     return index === null ? { refused: 'Unknown' } : { index };
   }
 
-  /** Hands the leadership to a caught-up data member; commands are parked meanwhile. */
+  /** Switches over to a caught-up data member. Commands are parked meanwhile. */
   handOver(request: HandOverRequest): Promise<HandOverResult> {
     return this.role.handOver(request);
   }
 
   /**
-   * Has the shard make a snapshot. Any file that covers the entry whose index this gives has all that was acknowledged
-   * before now. Null when this is not the primary, or may not be any more.
+   * Requests a snapshot from the shard. Any snapshot that covers the returned log index contains every write
+   * acknowledged so far. Returns null if this member is not the primary or its lease is invalid.
    */
   checkpoint(): number | null {
     if (this.state !== 'primary') return null;
-    // with durability async a write may be acknowledged and not be in the log yet
+    // With async durability, an acknowledged write may not be in the log yet.
     this.closeBatch();
     const index = this.raft.lastIndex;
     if (!this.leaseHolds()) return null;
@@ -330,14 +339,14 @@ export class Member implements MemberState {
     return this.role.state;
   }
 
-  /** Commands are parked because a hand-over or a reload is under way. */
+  /** Commands are parked because a switchover or a reload is in progress. */
   get parking(): boolean {
     return this.role.parking;
   }
 
   /**
-   * Rebuilds the keyspace from the log once all that was executed is committed; for tests. Returns what a reply
-   * waits for that is to leave after that: replies are held until then. 0 when this is no serving primary.
+   * For tests: rebuilds the keyspace from the log once everything executed is committed. Replies are held until then.
+   * Returns the batch that the command's reply must wait for, or 0 if this member is not the serving primary.
    */
   reload(): number {
     if (this.state !== 'primary') return 0;
@@ -345,22 +354,22 @@ export class Member implements MemberState {
     return this.batches.openNumber;
   }
 
-  /** May replies computed by this primary leave? Reads the clocks. */
+  /** Whether this primary may send replies. Reads the clocks. */
   leaseHolds(): boolean {
     this.#guardClock();
     if (this.raft.leaseValid(this.#ports.clock.monotonicMs())) return true;
-    // this thread may have been busy for longer than a lease lasts
+    // This thread may have been busy for longer than a lease, so use the heartbeat thread's acknowledgments.
     this.#pulse.take();
     return this.raft.leaseValid(this.#ports.clock.monotonicMs());
   }
 
-  /** When the pulse last heard of a leader, by this member's clock; 0: never. */
+  /** The monotonic time of the heartbeat thread's last contact with a leader; 0 for never. */
   get pulseHeardMs(): number {
     this.#pulse.take();
     return this.#pulse.heardMs;
   }
 
-  /** The keyspace is being read anew from the log. */
+  /** The keyspace is being rebuilt from the log. */
   get rebuilding(): boolean {
     return this.applier.rebuilding;
   }
@@ -370,7 +379,9 @@ export class Member implements MemberState {
     return Math.max(this.#ports.clock.wallMs(), this.applier.shardTimeMs);
   }
 
-  /** The content at a log index, or null while effects are under way (ask again). */
+  /**
+   * Returns the keyspace digest with its log index, or null while effects are uncommitted or unapplied (retry later).
+   */
   digest(): { index: number; digest: string } | null {
     if (this.ahead || !this.applier.caughtUp) return null;
     return { index: this.applier.appliedIndex, digest: this.keyspace.digest() };
@@ -426,7 +437,7 @@ export class Member implements MemberState {
     return this.keyspace.effects.length === 0;
   }
 
-  /** Hands all that was executed to the disk, which is about to be closed. */
+  /** Passes all executed writes to the disk before it is closed. */
   flush(): void {
     this.closeBatch();
     this.#drainRaft();
@@ -439,18 +450,18 @@ export class Member implements MemberState {
     this.#drainRaft();
   }
 
-  /** Bytes that are kept until a majority has them, or until the own disk has: the larger of the two. */
+  /** The bytes that are uncommitted or the bytes that the local disk has not synced, whichever is larger. */
   get inFlightBytes(): number {
     return Math.max(this.batches.inFlightBytes, this.raft.unsyncedBytes);
   }
 
-  /** Clients are read no further, since too much waits for its commit. */
+  /** Client input is throttled because too much data waits for its commit. */
   get #throttled(): boolean {
     const { overloaded, lossBound } = this.host;
     return overloaded || (lossBound?.isNear(this.#tickedMs) ?? false);
   }
 
-  /** A batch collects until the one before it is on the own disk or on a majority's, whichever comes first. */
+  /** A batch stays open until the previous one is on the local disk or committed, whichever happens first. */
   get #batchIsDue(): boolean {
     const wanted = this.keyspace.effects.length > 0 || this.batches.awaited;
     if (!wanted || this.host.runner.scripts.paused) return false;
@@ -458,7 +469,7 @@ export class Member implements MemberState {
     return (this.raft.unsyncedBytes === 0 || othersAreDone) && !this.#collects;
   }
 
-  /** The open batch is to take in more, as nobody waits for its commit: not even who reads at a replica. */
+  /** The open batch should keep collecting, because nothing waits for its commit, not even a reader on a replica. */
   get #collects(): boolean {
     const { lossBound, blocked, turnMs } = this.host;
     if (!lossBound?.collects(turnMs, this.keyspace.effects.length)) return false;
@@ -470,7 +481,7 @@ export class Member implements MemberState {
   }
 
   #closeBatch(now: number): void {
-    // the unit of a script that takes long is not over
+    // The unit of a paused script is still open.
     if (this.state !== 'primary' || this.host.runner.scripts.paused) return;
     const { effects } = this.keyspace;
     const timeMs = this.shardTimeMs();
@@ -481,7 +492,7 @@ export class Member implements MemberState {
     this.keyspace.openBatch = this.batches.openNumber;
   }
 
-  /** True when there is more to apply than one turn may take. */
+  /** Applies committed entries. Returns true if more remain than one iteration may apply. */
   #applySlices(): boolean {
     const { scripts } = this.host.runner;
     if (this.state !== 'primary' && scripts.paused) {
@@ -518,7 +529,7 @@ export class Member implements MemberState {
       settings: (settings) => this.#applySettings(settings),
       ownership: (slots) => {
         this.ownership.apply(slots);
-        // else the log is read anew, and will say it
+        // Null means that the log is being replayed, which will set the slots again.
         if (slots !== null) this.host.moveWaiters.slotsLeft();
       },
       moves: (state) => {
@@ -550,7 +561,7 @@ export class Member implements MemberState {
   #judgeCaughtUp(): void {
     const { raft } = this;
     const heard = raft.role === 'leader' ? raft.ownTermCommitted : this.leaderContactMs > 0;
-    // a newcomer has caught up when it was made a voter, which needs the log up to there
+    // A new member has caught up once it is a voter, which requires the log up to that config entry.
     const votes = raft.membership.voters.includes(raft.id);
     const goal = Math.max(Math.min(this.#lastIndexAtStart, raft.lastIndex), raft.configIndex);
     this.caughtUpOnce = heard && votes && raft.commitIndex >= goal && this.applier.caughtUp;

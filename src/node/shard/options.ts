@@ -1,4 +1,4 @@
-/** What a member is told at its start: limits, ports, identity. */
+/** Defines what a member receives at startup: its options, limits and ports. */
 import type { Clock } from '#base/clock.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { InfoData } from '#node/commands/server/info-data.ts';
@@ -11,7 +11,7 @@ import type { MemberIdentity } from './identity.ts';
 import type { Ownership } from './slots/ownership.ts';
 import type { Disk, Forwarder, Peers, Pulse, SnapshotFiles } from './ports.ts';
 
-/** Why the member does or does not run commands. */
+/** The state that decides whether the member runs commands as the primary. */
 export type ServingState =
   /** Follower, candidate, or a leader that may not serve (a log member). */
   | 'replica'
@@ -21,23 +21,23 @@ export type ServingState =
   | 'primary';
 
 export interface MemberLimits {
-  /** Most bytes of effects in one entry; a larger unit is logged in parts. */
+  /** The maximum bytes of effects in one entry; a larger unit is logged in parts. */
   readonly maxEntryBytes: number;
   /** The open batch closes at this size even while another is being synced. */
   readonly maxBatchBytes: number;
-  /** Bytes of effects closed and not committed, above which sockets are not read (W9). */
+  /** Sockets are not read while closed but uncommitted batches exceed this many bytes (W9). */
   readonly maxInFlightBytes: number;
-  /** Reply bytes of all connections withheld, above which sockets are not read (W9). */
+  /** Sockets are not read while the pending replies of all connections exceed this many bytes (W9). */
   readonly maxWithheldBytes: number;
   /** Free disk bytes below which writes are refused (W7). */
   readonly diskReserveBytes: number;
-  /** Age of the oldest unsynced write after which this member hands over and does not stand (W7). */
+  /** If the oldest unsynced write is older than this, the member starts a switchover and starts no election (W7). */
   readonly diskStallMs: number;
-  /** With durability async: age of the oldest uncommitted write at which nothing more is acknowledged uncommitted. */
+  /** With async durability: when the oldest uncommitted write reaches this age, writes wait for their commit. */
   readonly asyncLossBoundMs: number;
   /**
-   * Difference between wall and monotonic clock after which the lease is dropped (W5); never more is tolerated than
-   * `clockToleranceMs` (clock-guard.ts) allows.
+   * The difference between the wall and monotonic clocks at which the lease is dropped (W5). `clockToleranceMs`
+   * (clock-guard.ts) may lower it.
    */
   readonly clockJumpMs: number;
   /**
@@ -45,51 +45,54 @@ export interface MemberLimits {
    * clients then see a slow reply instead of an error.
    */
   readonly leaderlessParkMs: number;
-  /** A replica that has not heard from its leader for this long answers no reads. */
+  /** A replica refuses reads after this long without contact with its leader. */
   readonly replicaMaxStalenessMs: number;
   /** `maxmemory` in bytes; 0 for none. */
   readonly maxmemoryBytes: number;
   /** The memory of the whole process in bytes; 0 or absent for no limit. */
   readonly memoryLimitBytes?: number;
-  /** Bytes of log, at least, between two snapshots. */
+  /** The minimum bytes of log between two snapshots. */
   readonly snapshotLogBytes: number;
-  /** The same as a percentage of what the keyspace takes. */
+  /** The same minimum, as a percentage of the keyspace's memory. */
   readonly snapshotLogPercent: number;
-  /** Rest after a snapshot, as a percentage of the time that it took; 0 for none. */
+  /** The pause after a snapshot, as a percentage of its duration; 0 for none. */
   readonly snapshotRestPercent: number;
 }
 
 export interface MemberOptions {
   readonly identity: MemberIdentity;
-  /** What clients are told that this is. */
+  /** The server name and version reported to clients. */
   readonly engine: EngineIdentity;
   readonly limits: MemberLimits;
-  /** False: clients see a plain Redis. Then this shard has all slots, and no client hears of them. */
+  /** False in standalone mode, in which this shard owns all slots and clients do not see them. */
   readonly clusterMode: boolean;
   /** async: a reply waits for its command and the lease, not for the commit (lifts W1, W2 and W10). */
   readonly durability: 'sync' | 'async';
-  /** log: what a primary answers from its keyspace waits for an entry of the log; with durability sync alone. */
+  /** log: the primary's replies from the keyspace wait for a log entry. Requires sync durability. */
   readonly reads: 'lease' | 'log';
   readonly sessionLimits: SessionLimits;
-  /** The parameters that have an effect, by Redis' names, with those of the log over the process' own. */
+  /** Returns the effective parameters by their Redis names. Those from the log override the process's own. */
   readonly parameters: (logged: Readonly<Record<string, string>>) => ReadonlyMap<string, string>;
-  /** `standDelayMs` is a log member's; half of it is for a data member without its keyspace; others stand at once. */
+  /**
+   * `standDelayMs` is the election delay of a log member. A data member without its keyspace uses half; others use
+   * none.
+   */
   readonly raft: RaftOptions;
-  /** Key of the hash that hazards and index use; any 64 bits, the same or not on other members. */
+  /** The hash seed for hazards and the key index: any 64 bits. It need not match other members. */
   readonly hashSeed: readonly [number, number];
   readonly commands: CommandIndex;
   /** This shard's slots. */
   readonly ownership: Ownership;
-  /** Everybody's slots as gossip has them. */
+  /** The slots of all shards, from gossip. */
   readonly map: SlotMap;
   readonly process: () => ProcessFacts;
-  /** That many bytes that nobody can guess. */
+  /** Returns cryptographically secure random bytes. */
   readonly randomBytes: (count: number) => Uint8Array;
-  /** Stands still for so long. Given with `enable-test-commands` alone: then CONFIG and DEBUG work. */
+  /** Blocks the thread. Present only with `enable-test-commands`, and enables the test forms of CONFIG and DEBUG. */
   readonly stall?: (durationMs: number) => void;
 }
 
-/** Figures of the process around the member, for INFO. */
+/** Information about the member's process, for INFO. */
 export interface ProcessFacts {
   readonly processId: number;
   /** 40 hexadecimal digits, new with each start. */
@@ -112,14 +115,14 @@ export interface MemberPorts {
   readonly peers: Peers;
   readonly events: MemberEvents;
   readonly lua: LuaParts;
-  /** Absent: the core's own heartbeats are all there is. */
+  /** The heartbeat thread. If absent, only the Raft core sends heartbeats. */
   readonly pulse?: Pulse;
-  /** Absent: clients of a plain cluster are served by the primary alone. */
+  /** If absent, only the primary serves clients in standalone mode. */
   readonly forwarder?: Forwarder;
-  /** This member is of an earlier generation than its shard: its memberId is to be given up. */
+  /** Reports that this member is from an earlier generation than its shard and must give up its memberId. */
   outdated?(): void;
-  /** Asks the shell to call {@link Member.turn} when what has arrived by now has been read. */
+  /** Asks the server to call {@link Member.turn} after it has read the input that has already arrived. */
   wake(): void;
-  /** Asks the shell to call {@link Member.react} as soon as the present call is over. */
+  /** Asks the server to call {@link Member.react} as soon as the current call returns. */
   wakeAtOnce(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The ports of the node's pure half: everything the shard wants from the world, and nothing else. The
- * shells `#node/log` and `#node/net` implement them for a real machine, `test/sim` for a simulated one.
+ * Defines the interfaces through which a member does all its I/O: disk, snapshot files, clients, peers and the
+ * heartbeat thread. `#node/log` and `#node/net` implement them for a real machine, and `test/sim` for a simulated one.
  */
 import type { Entry } from '#node/raft/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
@@ -11,9 +11,9 @@ export type { ClientConnection };
 /** The member's transaction log on disk. */
 export interface Disk {
   /**
-   * Puts hard state and entries on disk, in the order of calls. Returns at once; the owner is told by
-   * `onPersisted(seq)`, in order, when both are durable; payloads may change from then on. After a failed
-   * write or sync nothing more is reported and the member must stop (rule W7).
+   * Writes hard state and entries to disk in call order, and returns immediately. `onPersisted(seq)` is called, in
+   * order, when both are durable; payloads may change after that. After a failed write or sync, nothing more is
+   * reported and the member must stop (W7).
    */
   persist(request: Persist): void;
   /** Entries [from, toExclusive) in order: at least one if `from` exists, then as many as fit `maxBytes`. */
@@ -21,18 +21,18 @@ export interface Disk {
   /** Bytes that can still be written, as last measured (at most a second old). */
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** So many bytes are not for entries: a snapshot is to find them free. `freeBytes` is without them. */
+  /** Reserves this many bytes for a snapshot. `freeBytes` excludes them. */
   holdFree(bytes: number): void;
   /**
-   * Age in milliseconds of the oldest request that is not durable yet, counted anew from whatever was written since:
-   * a large request takes long on a disk that is well. 0 when there is none.
+   * The age in milliseconds of the oldest request that is not durable yet; 0 if there is none. The age restarts
+   * whenever the disk makes progress, because a large request takes a long time even on a healthy disk.
    */
   oldestUnsyncedMs(nowMs: number): number;
-  /** Entries below `index` are needed no more; what goes, and when, is the disk's business. */
+  /** Allows entries below `index` to be deleted. The implementation decides what it deletes and when. */
   dropBefore(index: number): void;
 }
 
-/** A whole snapshot file under its name. */
+/** A complete, published snapshot file. */
 export interface SnapshotFile {
   /** The last log entry that it covers, and that entry's term. */
   readonly index: number;
@@ -40,40 +40,42 @@ export interface SnapshotFile {
   readonly sizeBytes: number;
 }
 
-/** The member's snapshot files. Whether they are encrypted on disk does not show here. */
+/** The member's snapshot files. Encryption on disk is transparent to this interface. */
 export interface SnapshotFiles {
   /** Ascending by index. */
   readonly files: readonly SnapshotFile[];
   /**
-   * Bytes [offset, offset + maxBytes) of a file, fewer at its end, valid until the next call; blocks. Throws when it is
-   * gone or damaged.
+   * Synchronously reads bytes [offset, offset + maxBytes) of a file, or fewer at its end. The result is valid until the
+   * next call. Throws if the file is missing or damaged.
    */
   read(index: number, offset: number, maxBytes: number): Uint8Array;
-  /** A file in the making; it counts when it is published. */
+  /** Starts a new file, which is listed only after it is published. */
   create(index: number, term: number): SnapshotSink;
   remove(index: number): void;
 }
 
 export interface SnapshotSink {
-  /** Bytes given and not written yet: who writes pauses above a limit of its own. */
+  /** Bytes accepted but not yet written. The writer pauses above its own limit. */
   readonly pendingBytes: number;
   /** `bytes` may be changed afterwards. */
   write(bytes: Uint8Array): void;
   /**
-   * Makes the file durable under its name, then calls `done(null)`; with an error (also of an earlier write, also a
-   * full disk) the file is gone and those before it stay. Never called from inside.
+   * Makes the file durable under its final name, then calls `done(null)`. On any error, including an earlier write
+   * error or a full disk, the file is deleted and older files are kept. `done` is never called synchronously.
    */
   publish(done: (error: Error | null) => void): void;
   abandon(): void;
 }
 
-/** What the shell tells about one connection. */
+/** Receives the events of one client connection. */
 export interface ClientHandler {
   /** bytes[start, end) arrived; they are valid only during the call. */
   data(bytes: Uint8Array, start: number, end: number): void;
   /** `bufferedBytes` has become 0 after it was not. */
   drained(): void;
-  /** The client will send no more: close once its withheld replies have left. Absent: closed at once. */
+  /**
+   * The client has half-closed: close after its pending replies are sent. If absent, the connection closes immediately.
+   */
   ended?(): void;
   closed(): void;
 }
@@ -81,22 +83,22 @@ export interface ClientHandler {
 /** The shard's side of the client listener. */
 export interface Clients {
   open(connection: ClientConnection): ClientHandler;
-  /** Those whom other members pass on; absent: none is taken. */
+  /** Accepts clients that other members proxy to this one. If absent, none are accepted. */
   readonly forwarded?: ForwardedClients;
 }
 
 export interface ForwardedClients {
-  /** They are taken now. */
+  /** Proxied clients are currently accepted. */
   readonly areTaken: boolean;
-  /** As {@link Clients.open}; `profile` is what {@link Forwarder.open} was given there. */
+  /** Like {@link Clients.open}. `profile` is the value that the proxying member passed to {@link Forwarder.open}. */
   open(connection: ClientConnection, profile: unknown): ClientHandler;
 }
 
-/** Has clients served by another member: plain clients follow no redirect. */
+/** Proxies clients to another member, because standalone clients follow no redirects. */
 export interface Forwarder {
   /**
-   * Asks a member to serve the client of `connection`, of whom it is told `profile`. Null when there is no link to it.
-   * `events` are not called from inside.
+   * Asks a member to serve the client of `connection`, and sends it `profile`. Returns null if there is no link to that
+   * member. `events` are never called synchronously.
    */
   open(
     connection: ClientConnection,
@@ -106,21 +108,21 @@ export interface Forwarder {
   ): Way | null;
 }
 
-/** From a client to the member that serves him. */
+/** A proxied connection from this member to the member that serves the client. */
 export interface Way {
   /**
-   * Once it is open: sends `first`, and from then on all that either side sends passes by. The connection's handler
-   * hears nothing more, and its reading goes on.
+   * Call after `opened`. Sends `first` and then relays all bytes in both directions. The client's handler gets no more
+   * events, and reading from the client resumes.
    */
   take(first: Uint8Array): void;
-  /** Ends it at once, with the client's connection if it was taken. */
+  /** Closes immediately, and also closes the client's connection if {@link take} was called. */
   close(): void;
 }
 
 export interface WayEvents {
-  /** The member takes the client. */
+  /** The other member has accepted the client. */
   opened(): void;
-  /** It is over, or was never opened; once, and last. */
+  /** The connection has ended or failed to open. Called once, as the last event. */
   closed(reason: string): void;
 }
 
@@ -130,12 +132,12 @@ export const PEER_FRAME_GOSSIP = 2;
 export const PEER_FRAME_SNAPSHOT = 3;
 /** From a replica to its leader, without payload: clients read here. Members of an older version ignore it. */
 export const PEER_FRAME_READERS = 4;
-/** The answer, again and again: Raft's message of a commit. Ignored by the same. */
+/** The leader's repeated response: a Raft message that announces a commit. Older versions ignore it. */
 export const PEER_FRAME_COMMIT = 5;
-/** A message for subscribers (clients/pubsub-relay.ts); only to those whose hello says that they take it. */
+/** A Pub/Sub message (clients/pubsub-relay.ts). Sent only to members whose hello declares support for it. */
 export const PEER_FRAME_MESSAGE = 6;
 
-/** Between the primaries of two shards, about slots that move (`#node/migration/frames.ts`). */
+/** A slot migration frame between the primaries of two shards (`#node/migration/frames.ts`). */
 export const PEER_FRAME_MOVE = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;
@@ -147,40 +149,41 @@ export interface Peers {
   /** Sends a frame. The caller may change `bytes` afterwards. */
   send(toMemberId: string, frameType: number, bytes: Uint8Array): void;
   /**
-   * Sends a {@link PEER_FRAME_MESSAGE} to every data member that takes it, in every shard or in this one. It has less
-   * room than other frames, so that these have some left.
+   * Sends a {@link PEER_FRAME_MESSAGE} to every data member that supports it, in all shards or only in this one. These
+   * frames may use only a part of a link's queue, which leaves capacity for other frames.
    */
   relay(bytes: Uint8Array, ofShard: boolean): void;
-  /** {@link relay} has somebody to send to. */
+  /** {@link relay} has at least one recipient. */
   readonly relaysToSomebody: boolean;
   /** There is a connection to this member. */
   isUp(memberId: string): boolean;
-  /** What was sent leaves now, not at the end of the present call from the shell: before replies that follow. */
+  /** Writes queued frames now instead of at the end of the current event, so that they precede later client replies. */
   flush(): void;
 }
 
 /**
- * Where a member stands in its term, for the pulse thread: it `leads`, it `follows` a leader that it has heard of, or
- * it is `leaving`: neither, or about to vote in the term that is named.
+ * A member's role in its term, as published to the heartbeat thread. It `leads`, `follows` a leader that it has had
+ * contact with, or is `leaving`: it does neither, or is about to vote in the named term.
  */
 export type PulseStanding = 'leads' | 'follows' | 'leaving';
 
 /**
- * The thread that sends and answers heartbeats while this one is busy (docs/internals/threads.md). Nothing here
- * waits. Times are this member's monotonic milliseconds.
+ * The heartbeat thread, which sends and answers heartbeats while the command thread is busy
+ * (docs/internals/threads.md). No method blocks. Times are this member's monotonic milliseconds.
  */
 export interface Pulse {
-  /** Says where this member stands. Costs nothing when that is as before. */
+  /** Publishes this member's term and role. Costs nothing if they are unchanged. */
   publish(term: number, standing: PulseStanding): void;
-  /** Says that the command thread lives, and when it last heard of the leader itself; 0: never. */
+  /** Reports that the command thread is alive, and the time of its own last contact with the leader (0 for never). */
   tick(nowMs: number, contactMs: number): void;
   /**
-   * To be called before anything is decided about a vote, or about standing, in `term`: from now on no pulse of an
-   * earlier term is answered until {@link publish}. Returns until when no vote may be given, because of one that was.
+   * Call before deciding to vote or to start an election in `term`. Until the next {@link publish}, no heartbeat of an
+   * earlier term is answered. Returns the time until which no vote may be granted because of a heartbeat that was
+   * already answered.
    */
   beforeVote(term: number): number;
-  /** When the leader of `term` was last heard of by a pulse that was answered; 0: not in this term. */
+  /** The time of the last answered heartbeat from the leader of `term`; 0 if there was none. */
   heardMs(term: number): number;
-  /** The send time of the last pulse of `term` that a member has answered; 0: none. */
+  /** The send time of the last heartbeat of `term` that a member has answered; 0 if there was none. */
   answeredSentMs(memberId: string, term: number): number;
 }

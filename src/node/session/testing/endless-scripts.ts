@@ -1,4 +1,4 @@
-/** Scripts that run practically forever, each in a different way. */
+/** Lua scripts for tests that run practically forever, each in a different way. */
 const LOOP = 'while true do end';
 const LARGE = "local s = ('1'):rep(1e6)";
 

@@ -1,6 +1,6 @@
 /**
- * A small real host for tests of sessions and commands: a real keyspace, real users, all slots here, and a
- * log whose entries are committed when the test says so.
+ * Implements a minimal session host for tests of sessions and commands. It has a real keyspace and real users, owns all
+ * slots, and commits batches when the test calls `commit`.
  */
 import { latin1, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -49,7 +49,7 @@ export const OPEN_USER: UserDefinition = {
 
 export const CLOSED_DEFAULT: UserDefinition = { ...OPEN_USER, noPassword: false };
 
-/** May do most, with keys that begin with `app:`. */
+/** May run every command except FLUSHALL, on keys that begin with `app:`. */
 export const APP_USER: UserDefinition = {
   name: 'app',
   on: true,
@@ -61,7 +61,7 @@ export const APP_USER: UserDefinition = {
 const commands = new CommandIndex(COMMANDS);
 const NODE_ID = 'a'.repeat(40);
 
-/** A connection that keeps what was sent. */
+/** A connection that records its output. */
 export class TestConnection implements ClientConnection {
   readonly id: number;
   readonly remoteAddress: string;
@@ -99,7 +99,7 @@ export class TestConnection implements ClientConnection {
     this.paused = false;
   }
 
-  /** What was sent since the last call, one character a byte. */
+  /** Returns the output since the last call, as a Latin-1 string. */
   take(): string {
     let out = '';
     for (const bytes of this.#sent) out += latin1(bytes);
@@ -142,7 +142,7 @@ export class TestClient {
     host.sessions.set(id, this.session);
   }
 
-  /** Sends one command; returns what came back at once. */
+  /** Sends one command and returns the output that is available immediately. */
   send(...words: readonly (string | number | Uint8Array)[]): string {
     this.raw(request(...words));
     return this.connection.take();
@@ -193,11 +193,11 @@ export class TestHost implements SessionHost, RunnerHost {
   /** What scripts have logged. */
   readonly logged: string[] = [];
   nowMs = 1_700_000_000_000;
-  /** Replies wait for {@link commit} as on a real primary; else a unit is committed when it ends. */
+  /** If true, replies wait for {@link commit} as on a real primary. Otherwise a unit is committed when it ends. */
   durable = false;
-  /** What {@link route} answers, by slot; the rest runs here. */
+  /** The result of {@link route} for each slot. Commands for other slots run. */
   refusals = new Map<number, Refusal>();
-  /** What {@link leadOn} answers. */
+  /** The result of {@link leadOn}. */
   leading: Refusal | null = null;
   shards: ClusterShard[];
   readonly ended = (session: Session): void => {
@@ -206,13 +206,13 @@ export class TestHost implements SessionHost, RunnerHost {
   servesWaiting = true;
   readonly later = new Set<Session>();
   readonly blocked = new Set<Session>();
-  /** Other members that have everything on disk. */
+  /** The number of replicas that have every write on disk. */
   replicas = 0;
   readonly units: number[] = [];
   /** Calls of {@link reloadKeyspace}; this host has no log to reload from. */
   reloads = 0;
   #inUnit = false;
-  /** Those that others' units have answered: their turn ends with that of the connection that runs. */
+  /** Sessions with replies to release when the running connection's iteration ends, including woken ones. */
   readonly #answered: Session[] = [];
   readonly webRequests: string[] = [];
   readonly node: TestNode;
@@ -291,13 +291,13 @@ export class TestHost implements SessionHost, RunnerHost {
     if (!this.durable) this.#commitBatch();
   }
 
-  /** Each bout of input is a turn of its own. */
+  /** Each piece of input counts as one event-loop iteration. */
   awaitTurn(session: Session): void {
     this.#answered.push(session);
     if (!this.#inUnit) this.#endTurn();
   }
 
-  /** What a host does at the end of a turn for those that wait for keys. */
+  /** Serves commands blocked on keys, as a real host does at the end of an iteration. */
   serveWaiting(): void {
     this.runner.waker.serve();
     this.#endTurn();
@@ -320,7 +320,7 @@ export class TestHost implements SessionHost, RunnerHost {
     this.blocked.delete(session);
   }
 
-  /** Other members have `copies` copies of everything from now on: asks the blocked. */
+  /** Sets the number of replicas that have every write, and retries the blocked commands. */
   wake(replicas: number): void {
     this.replicas = replicas;
     for (const session of this.blocked) this.runner.waker.wake(session, this.nowMs);
@@ -336,7 +336,7 @@ export class TestHost implements SessionHost, RunnerHost {
     this.later.add(session);
   }
 
-  /** The open batch is committed, and the lease holds: everything leaves. */
+  /** Commits the open batch with a valid lease, which sends all replies and pushes. */
   commit(): void {
     const index = this.#commitBatch();
     for (const session of this.sessions.values()) session.release(index);
@@ -344,7 +344,7 @@ export class TestHost implements SessionHost, RunnerHost {
     this.pushes.release(index);
   }
 
-  /** Returns the index of the batch that was open. */
+  /** Returns the number of the batch that was open. */
   #commitBatch(): number {
     const index = this.keyspace.openBatch;
     this.keyspace.effects.clear();
@@ -358,7 +358,7 @@ export class TestHost implements SessionHost, RunnerHost {
     for (const session of this.sessions.values()) session.usersChanged();
   }
 
-  /** The sessions that CLIENT LIST or KILL means. */
+  /** Returns the sessions that match a filter of CLIENT LIST or CLIENT KILL. */
   matching(filter: ClientFilter): Session[] {
     return [...this.sessions.values()].filter((session) => {
       if (filter.ids !== undefined && !filter.ids.has(session.id)) return false;
@@ -490,7 +490,7 @@ class TestNode implements NodePort {
   }
 }
 
-/** Nothing is rebuilt here and nobody sleeps; settings are kept. */
+/** Implements the test commands: settings are applied, sleep advances the fake clock, and reload does nothing. */
 function testPort(host: TestHost): TestPort {
   return {
     activeExpire: true,

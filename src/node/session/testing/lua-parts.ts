@@ -1,4 +1,4 @@
-/** What scripts need of the shell, for tests: `said` gets what they log. */
+/** Provides the platform functions that scripts need in tests. The callback receives their log messages. */
 import { hash } from 'node:crypto';
 import { program } from '#node/lua/testing/program.ts';
 import type { LuaParts } from '#node/session/host.ts';

@@ -3,11 +3,11 @@ import { Prng } from '#base/prng.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { BlockedSessions } from './blocked.ts';
 
-/** A host with replicas that hold all effects up to some batch each, and who asked for which batch. */
+/** A host whose replicas have each stored the batches up to some number. It records which batches were queried. */
 class Setting {
   readonly host = new TestHost();
   readonly blocked = new BlockedSessions(this.host);
-  /** Of each replica the newest batch that is on its disk. */
+  /** For each replica, the newest batch on its disk. */
   held: number[] = [];
   asked: number[] = [];
 
@@ -25,7 +25,7 @@ class Setting {
     });
   }
 
-  /** A connection whose last write is the next batch; returns its number. */
+  /** Returns a new connection whose last write is in the next batch. */
   writer(): TestClient {
     const client = this.host.connect();
     client.send('set', 'k', 'v');
@@ -40,7 +40,7 @@ class Setting {
   }
 }
 
-test('news ask the first that waits for so many copies, and who is behind it only when that was answered', () => {
+test('replica progress retries the first WAIT of each queue, and the next only if the first replied', () => {
   const setting = new Setting();
   const clients = Array.from({ length: 100 }, () => setting.writer());
   const writes = clients.map(({ session }) => session.lastWrite);
@@ -55,7 +55,7 @@ test('news ask the first that waits for so many copies, and who is behind it onl
   expect(setting.blocked.count).toBe(197);
 });
 
-test('without news only those are asked whose time is over', () => {
+test('without replica progress, only commands that have timed out are retried', () => {
   const setting = new Setting();
   const [slow, quick, gone, patient] = Array.from({ length: 4 }, () => setting.writer());
   slow.send('wait', 1, 20);
@@ -77,7 +77,7 @@ test('without news only those are asked whose time is over', () => {
   expect([patient.connection.take(), setting.blocked.count]).toEqual(['', 1]);
 });
 
-test('whoever can be answered is, and nobody else: random clients, disks and deadlines', () => {
+test('exactly the commands that can reply do, with random clients, replica progress and deadlines', () => {
   const seed = 71;
   const random = new Prng(seed);
   const setting = new Setting();

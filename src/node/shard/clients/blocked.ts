@@ -1,10 +1,10 @@
 /**
- * Sessions whose command is blocked (`#node/commands/blocked-command.ts`), found by the copies that they wait for, so
- * that news of one log ask only those that can be answered, and by their deadlines. The waker finds those that wait
- * for keys.
+ * Indexes blocked commands (`#node/commands/blocked-command.ts`) by deadline and, for WAIT and WAITAOF, by the number
+ * of copies that they need. Replica progress therefore retries only commands that may be able to reply. The waker
+ * indexes commands that are blocked on keys.
  *
- * All that want as many copies stand in one line, in the order of the batches that they want them of: disks hold all
- * up to some entry, so when the first cannot be answered nobody behind it can.
+ * Commands that need the same number of copies share one queue, ordered by the batch of their write. A log has no gaps,
+ * so if the first command cannot reply, no later one can.
  */
 import type { BlockedCommand, Copies } from '#node/commands/blocked-command.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -18,19 +18,19 @@ interface BlockingHost extends Pick<ShardState, 'keyspace' | 'node'> {
   readonly runner: Pick<Runner, 'waker'>;
 }
 
-/** The number of the line for so many copies. */
+/** Returns the ID of the queue for this number of copies. */
 function lineOf({ replicas, locals }: Copies): number {
   return 2 * replicas + locals;
 }
 
 export class BlockedSessions {
-  /** A member's log, this one's too, is further on disk than it was. */
+  /** The durable log of some member, possibly this one, has advanced since the last poll. */
   news = false;
   readonly #host: BlockingHost;
   readonly #awaited = new Map<Session, BlockedCommand['awaits']>();
-  /** By {@link lineOf}; none is empty. */
+  /** Keyed by {@link lineOf}. Empty queues are removed. */
   readonly #lines = new Map<number, WaitingLine>();
-  /** Those that have one. */
+  /** The sessions that have a timeout. */
   readonly #byDeadline = new WaitingLine();
 
   constructor(host: BlockingHost) {
@@ -41,17 +41,17 @@ export class BlockedSessions {
     return this.#awaited.size;
   }
 
-  /** When the first of them has waited for long enough, by the monotonic clock; Infinity for never. */
+  /** The monotonic time of the earliest timeout; Infinity if there is none. */
   get dueMs(): number {
     return this.#byDeadline.first?.blockedUntilMs ?? Infinity;
   }
 
-  /** Somebody waits until others have a write on disk. */
+  /** Some command waits for a write to reach other members' disks. */
   get awaitsCopies(): boolean {
     return this.#lines.size > 0;
   }
 
-  /** Its command has asked just now. */
+  /** Registers a command that has just blocked. */
   add(session: Session, { awaits }: BlockedCommand): void {
     this.#awaited.set(session, awaits);
     if (session.blockedUntilMs < Infinity) this.#byDeadline.add(session.blockedUntilMs, session);
@@ -68,7 +68,7 @@ export class BlockedSessions {
     line.add(copies.write, session);
   }
 
-  /** It has answered, or is gone. */
+  /** Unregisters a session whose command has replied or whose connection has ended. */
   delete(session: Session): void {
     const copies = this.#awaited.get(session);
     if (copies === undefined) return;
@@ -80,7 +80,10 @@ export class BlockedSessions {
     if (line?.first === null) this.#lines.delete(lineOf(copies));
   }
 
-  /** Asks whom the news may concern, and whose time is over. What they answer stands in the replies of this turn. */
+  /**
+   * Retries the commands that replica progress may have satisfied, and those that have timed out. Their replies are
+   * released in this event-loop iteration.
+   */
   look(nowMs: number): void {
     if (this.news && this.#lines.size > 0) this.#tell(nowMs);
     this.news = false;
@@ -91,14 +94,14 @@ export class BlockedSessions {
     }
   }
 
-  /** Rule W6: this member leads no more, so that what they wait for may never come. */
+  /** Ends all blocked commands after a step-down, because their conditions may never be met (W6). */
   unblock(): void {
     for (const session of this.#awaited.keys()) {
       this.#host.runner.waker.unblock(session, ERRORS.unblockedByRole);
     }
   }
 
-  /** Ends with a redirect what waits for keys of slots that `elsewhere` gives one for. */
+  /** Redirects each command blocked on keys for whose slot `elsewhere` returns a refusal. */
   sendOn(elsewhere: (slot: number, session: Session) => Refusal | null): void {
     for (const [session, awaits] of this.#awaited) {
       const { blockedEntry, blockedArgs } = session;
@@ -113,7 +116,7 @@ export class BlockedSessions {
   }
 
   #tell(nowMs: number): void {
-    // who wants more copies than there are replicas to have them waits on
+    // Commands that need more copies than there are replicas keep waiting.
     const replicas = this.#host.node.replicasHolding(0);
     const { waker } = this.#host.runner;
     const last = lineOf({ write: 0, replicas, locals: 1 });

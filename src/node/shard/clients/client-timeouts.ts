@@ -1,18 +1,21 @@
-/** Closes clients that are idle for too long (`timeout`), or leave too much unread for too long (class `normal`). */
+/**
+ * Closes clients that are idle for longer than `timeout`, or that stay above the soft `client-output-buffer-limit` of
+ * the class `normal` for too long.
+ */
 import type { OutputBufferLimit } from '#node/commands/server/output-buffer-limits.ts';
 import type { Session } from '#node/session/session.ts';
 
 const EVERY_MS = 1000;
 
 export class ClientWatch {
-  /** 0: idle clients stay. */
+  /** 0 disables the idle timeout. */
   timeoutMs = 0;
   limit: OutputBufferLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
-  /** Since when clients have been above the soft limit. */
+  /** The time at which each client exceeded the soft limit. */
   #above = new Map<Session, number>();
   #lookedAtMs = 0;
 
-  /** Call often; looks at all sessions once a second. */
+  /** Checks all sessions once per second. Call it often. */
   look(nowMs: number, sessions: Iterable<Session>): void {
     if (nowMs - this.#lookedAtMs < EVERY_MS) return;
     this.#lookedAtMs = nowMs;
@@ -30,14 +33,14 @@ export class ClientWatch {
     this.#above = above;
   }
 
-  /** Who waits for something, a reply or what others send, is not idle. */
+  /** A client that waits for a reply or for pushes is not idle. */
   #isIdle(session: Session, nowMs: number): boolean {
     if (this.timeoutMs === 0 || nowMs - session.lastInputMs <= this.timeoutMs) return false;
     const listens = session.monitoring || !session.subscribed.empty;
     return !session.blocked && !session.withholding && !listens;
   }
 
-  /** Pushes have a limit of their own. */
+  /** Connections with pushes have their own limit. */
   #isAbove({ connection, pushes, withheldBytes }: Session): boolean {
     const { softBytes } = this.limit;
     if (softBytes === 0 || pushes !== null) return false;

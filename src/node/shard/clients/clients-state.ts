@@ -1,4 +1,7 @@
-/** The client-serving side of a member (`serving.ts`), as other parts of the shard see it. Each part picks what it uses. */
+/**
+ * Defines the interface through which other parts of the shard use the member's client-serving side (`serving.ts`).
+ * Each part picks the members that it needs.
+ */
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import type { MemoryBudget } from '#node/config/budget.ts';

@@ -1,4 +1,4 @@
-/** What a member does for its clients goes by parameters: they are taken over when they have changed. */
+/** Applies the current parameters and memory limits to the client-serving side of a member. */
 import type { ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
 import type { ClientWatch } from './client-timeouts.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';

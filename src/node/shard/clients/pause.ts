@@ -1,10 +1,10 @@
-/** CLIENT PAUSE: commands on keys, or only those that write, wait until a time has come. */
+/** Implements CLIENT PAUSE, which holds all keyspace commands, or only writes, until a deadline. */
 export class Pause {
   /** Monotonic time, milliseconds. */
   #untilMs = 0;
   #reads = false;
 
-  /** A pause that is on is never made shorter or narrower by this. */
+  /** Starts a pause. It never shortens or narrows a pause that is already active. */
   begin(nowMs: number, durationMs: number, reads: boolean): void {
     this.#reads = reads || (this.#reads && this.isOn(nowMs));
     this.#untilMs = Math.max(this.#untilMs, nowMs + durationMs);
@@ -18,7 +18,7 @@ export class Pause {
     return nowMs < this.#untilMs;
   }
 
-  /** Must a command wait that writes, or does not? */
+  /** Whether a write (or, if `write` is false, a read) must wait. */
   holds(write: boolean, nowMs: number): boolean {
     return nowMs < this.#untilMs && (write || this.#reads);
   }

@@ -5,7 +5,7 @@ import { WithheldSessions } from './pending-sessions.ts';
 
 const OK_BYTES = '+OK\r\n'.length;
 
-/** With so many replies that wait for their commit. */
+/** Creates a session with `writes` pending replies. */
 function writer(host: TestHost, id: number, writes: number): Session {
   const session = new Session(new TestConnection(id), host);
   const bytes = request('SET', 'k', 'v');
@@ -17,22 +17,25 @@ test.each([
   [0, 1, 2],
   [2, 1, 0],
   [1, 0, 2],
-])('whoever goes (%i, %i, %i), the others stay with their bytes', (...order) => {
-  const host = new TestHost();
-  host.awaitTurn = () => undefined;
-  const withheld = new WithheldSessions();
-  const sessions = [1, 2, 3].map((writes) => writer(host, writes, writes));
-  for (const session of [...sessions, ...sessions]) withheld.update(session);
-  const left = new Set(sessions);
-  for (const at of order) {
-    expect(withheld.all.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(
-      [...left].map(({ id }) => id),
-    );
-    expect(withheld.bytes).toBe([...left].reduce((sum, { id }) => sum + id * OK_BYTES, 0));
-    sessions[at].release(host.keyspace.openBatch);
-    withheld.update(sessions[at]);
-    withheld.delete(sessions[at]);
-    left.delete(sessions[at]);
-  }
-  expect([withheld.all, withheld.bytes]).toEqual([[], 0]);
-});
+])(
+  'removing sessions in the order %i, %i, %i keeps the others and their byte total',
+  (...order) => {
+    const host = new TestHost();
+    host.awaitTurn = () => undefined;
+    const withheld = new WithheldSessions();
+    const sessions = [1, 2, 3].map((writes) => writer(host, writes, writes));
+    for (const session of [...sessions, ...sessions]) withheld.update(session);
+    const left = new Set(sessions);
+    for (const at of order) {
+      expect(withheld.all.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(
+        [...left].map(({ id }) => id),
+      );
+      expect(withheld.bytes).toBe([...left].reduce((sum, { id }) => sum + id * OK_BYTES, 0));
+      sessions[at].release(host.keyspace.openBatch);
+      withheld.update(sessions[at]);
+      withheld.delete(sessions[at]);
+      left.delete(sessions[at]);
+    }
+    expect([withheld.all, withheld.bytes]).toEqual([[], 0]);
+  },
+);

@@ -1,19 +1,19 @@
 /**
- * The sessions that have replies which wait for a commit or a lease, in no order. One comes and goes in constant time:
- * all may go at once.
+ * Holds the unordered set of sessions whose replies wait for a commit or for the lease. Adding and removing take
+ * constant time, because one commit may release all sessions.
  *
- * Invariants: a session's `withheldAt` is its place in {@link WithheldSessions.all}, or -1; `bytes` is the sum of their
- * `countedBytes`.
+ * Invariants: a session's `withheldAt` is its position in {@link WithheldSessions.all}, or -1; `bytes` is the sum of
+ * their `countedBytes`.
  */
 import type { Session } from '#node/session/session.ts';
 
 export class WithheldSessions {
-  /** When one goes the last takes its place: who has them go, goes from the last to the first. */
+  /** A removal moves the last session into the gap, so iterate backward if sessions may be removed. */
   readonly all: Session[] = [];
-  /** Of their replies. */
+  /** The total size of their pending replies. */
   bytes = 0;
 
-  /** The session has sent what it may: it is among them if something is left. */
+  /** Call after a session has released replies. It stays in the set only if some are still pending. */
   update(session: Session): void {
     if (!session.withholding) {
       this.delete(session);

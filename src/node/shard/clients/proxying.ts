@@ -1,8 +1,10 @@
 /**
- * Clients of a plain cluster whose commands only the primary can run. At any other member such a client is led to the
- * primary, with all that he has sent, when all that he was answered here has left; from then on his connection passes
- * by. At the primary he is a client like others, but for two things: he is never led on, and he is closed when this
- * member is not the primary any more.
+ * Proxies clients to the primary in standalone mode. When a client of a replica sends a command that needs the primary,
+ * the replica first sends its outstanding replies. It then forwards the remaining input and relays the connection from
+ * then on.
+ *
+ * The primary treats a proxied client like any other, with two exceptions: it never proxies the client again, and it
+ * closes the connection when it steps down.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -24,25 +26,25 @@ import type { ClientsState } from './clients-state.ts';
 type ProxyMember = Pick<MemberState, 'raft' | 'state'>;
 type ProxyHost = SessionHost & Pick<ClientsState, 'clock' | 'electing' | 'freshReplica' | 'serve'>;
 
-/** Another attempt is made after so long. */
+/** The delay before the next attempt to reach the primary. */
 const RETRY_MS = 20;
-/** After a change of primary connections to the former one have so long to be closed by it. */
+/** After a change of primary, the old primary has this long to close its proxied connections itself. */
 const GRACE_MS = 200;
 
 /**
- * As where a Redis that Sentinel looks after is down. Programs connect again for as long as it takes; an error in reply
- * is a fault of their own to them, at which workers of Celery end.
+ * Without a primary the connection is closed, as when a Redis behind Sentinel is down. Clients keep reconnecting,
+ * whereas many treat an error reply as fatal (Celery workers exit).
  */
 const NO_PRIMARY: Refusal = { kind: 'close' };
 
 const NO_MEMORY: Refusal = { kind: 'error', line: ERRORS.noMemoryToProxy };
 
-/** A client on his way. */
+/** An attempt to proxy one client. */
 interface Attempt {
   readonly sinceMs: number;
-  /** Null between two tries. */
+  /** The connection to the primary; null between attempts. */
   way: Way | null;
-  /** memberId of the member that it leads to. */
+  /** The memberId of the target member. */
   to: string;
   isOpen: boolean;
   retryAtMs: number;
@@ -52,16 +54,16 @@ export class Forwards implements ForwardedClients {
   readonly #member: ProxyMember;
   readonly #host: ProxyHost;
   readonly #ports: MemberPorts;
-  /** For how long a command waits for a primary. */
+  /** How long a command waits for a primary. */
   readonly #mostParkedMs: number;
   readonly #attempts = new Map<Session, Attempt>();
-  /** Clients that pass by, with the memberId of who serves them. */
+  /** The connections that this member is proxying, with the memberId of the member that serves each. */
   readonly #passing = new Map<Way, string>();
-  /** The account entries of proxied connections, including those that are still being opened. */
+  /** The client memory shares of proxied connections, including those that are still being opened. */
   readonly #shares = new Set<MemoryShare>();
-  /** Clients here that others pass on. */
+  /** Sessions that other members proxy to this one. */
   readonly #guests = new Set<Session>();
-  /** The leader that those who pass by are led to, and since when. */
+  /** The leader to which connections are proxied, and since when. */
   #leaderId = '';
   #leaderSinceMs = 0;
 
@@ -72,12 +74,12 @@ export class Forwards implements ForwardedClients {
     this.#mostParkedMs = mostParkedMs;
   }
 
-  /** Connections that pass by. */
+  /** The number of connections that this member is proxying. */
   get count(): number {
     return this.#passing.size;
   }
 
-  /** Whether the primary, which is another member, is to run this command; see `Router.leadOn`. */
+  /** Decides whether a command runs on this member or must be proxied to the primary. See `Router.leadOn`. */
   judge(session: Session, { isReadOnly }: CommandEntry): Refusal | null {
     const { state, raft } = this.#member;
     if (state === 'primary') {
@@ -95,14 +97,14 @@ export class Forwards implements ForwardedClients {
     return this.#host.electing || raft.leaderId !== '' ? PARK : NO_PRIMARY;
   }
 
-  /** He is on his way, and goes on by what is done here. */
+  /** The session is being proxied, so this class is responsible for resuming or closing it. */
   isLed(session: Session): boolean {
     return this.#attempts.has(session) || this.#guests.has(session);
   }
 
-  /** Leads the client to the primary, or tries it again later; false when that has been tried for too long. */
+  /** Starts or retries proxying a client to the primary. Returns false if attempts have failed for too long. */
   #lead(session: Session): boolean {
-    if (this.#guests.has(session)) return true; // he is about to be closed
+    if (this.#guests.has(session)) return true; // It is about to be closed.
     const nowMs = this.#host.clock.monotonicMs();
     let attempt = this.#attempts.get(session);
     if (attempt === undefined) {
@@ -118,7 +120,7 @@ export class Forwards implements ForwardedClients {
     return true;
   }
 
-  /** The session is over: he has gone, or was led on. */
+  /** Called when a session has ended, because the client disconnected or is now proxied. */
   forget(session: Session): void {
     this.#guests.delete(session);
     this.#stay(session);
@@ -131,12 +133,15 @@ export class Forwards implements ForwardedClients {
     attempt.way?.close();
   }
 
-  /** Call at the end of a turn, when replies have been released: who may be led on is. */
+  /**
+   * Switches the clients that are ready over to their proxied connections. Call it at the end of an event-loop
+   * iteration, after replies have been released.
+   */
   turnEnded(): void {
     for (const [session, attempt] of this.#attempts) {
       if (!attempt.isOpen || attempt.way === null) continue;
       if (!session.parked || this.#member.state !== 'replica') {
-        // it was run here after all, or will be
+        // The command ran, or will run, on this member after all.
         this.#attempts.delete(session);
         attempt.way.close();
         if (session.parked) this.#host.resumeLater(session);
@@ -157,7 +162,7 @@ export class Forwards implements ForwardedClients {
     for (const share of this.#shares) share.update();
   }
 
-  /** This member is not the primary any more. What was answered still leaves. */
+  /** After a step-down, closes the connections proxied to this member once their replies have been sent. */
   closeGuests(): void {
     for (const session of this.#guests) {
       session.closeAfterReply();
@@ -226,7 +231,9 @@ export class Forwards implements ForwardedClients {
     return share;
   }
 
-  /** Who is led to a former primary that has not closed him itself, for it may be out of reach, is closed. */
+  /**
+   * Closes connections that are still proxied to a former primary, which may be unreachable and unable to close them.
+   */
   #closeOutdated(nowMs: number): void {
     const { leaderId } = this.#member.raft;
     if (leaderId !== this.#leaderId) {

@@ -1,9 +1,8 @@
 /**
- * Messages (PUBLISH, SPUBLISH) on their way to members that may have subscribers, and those that come from them. They
- * wait as the pushes to subscribers here do, in the order in which they were published; after a step-down none of
- * before leaves.
+ * Relays Pub/Sub messages (PUBLISH, SPUBLISH) to and from other members that may have subscribers. Outgoing messages
+ * wait for commits like local pushes and keep their order. A step-down discards the unsent ones.
  *
- * Best effort, as in Redis: what a link has no room for is dropped and counted.
+ * Delivery is best effort, as in Redis: a message that does not fit into a link's queue is dropped and counted.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
@@ -14,14 +13,14 @@ import type { Peers } from '#node/shard/ports.ts';
 
 const TO_ALL = 1;
 const TO_SHARD = 2;
-/** The scope and the length of the channel. */
+/** The header holds the scope and the length of the channel name. */
 const HEADER_BYTES = 5;
 
-/** The limit of messages that wait for a commit, on a member that can afford it. */
+/** The memory limit for messages that wait for a commit, on a member with enough memory. */
 const MOST_WAITING_BYTES = 64 * 1024 * 1024;
 
 export class Relays {
-  /** Messages that were not sent for want of room here. */
+  /** The number of messages dropped because this queue was full. */
   dropped = 0;
   /** The memory that waiting messages may take on this member. */
   mostBytes = MOST_WAITING_BYTES;
@@ -34,7 +33,7 @@ export class Relays {
     this.#peers = peers;
   }
 
-  /** By the command that runs: waits for all that its unit reads and changes. */
+  /** Queues a message of the running command. It waits for everything that the unit reads and changes. */
   relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
     if (!this.#peers.relaysToSomebody) return;
     const bytes = channel.length + payload.length;
@@ -53,7 +52,7 @@ export class Relays {
     return !this.#waiting.empty;
   }
 
-  /** Sends what waits for at most `index`. */
+  /** Sends the messages that wait for at most batch `index`. */
   release(index: number): void {
     for (let push = this.#waiting.take(index); push !== null; push = this.#waiting.take(index)) {
       this.#peers.relay(push.bytes, push.bytes[0] === TO_SHARD);
@@ -64,7 +63,7 @@ export class Relays {
     this.#waiting.clear();
   }
 
-  /** Another member relays a message: its commit was awaited there. */
+  /** Delivers a message from another member, which has already waited for its commit. */
   receive(frame: Uint8Array, publisher: Publisher): void {
     const reader = new ByteReader(frame);
     const ofShard = reader.uint8() === TO_SHARD;

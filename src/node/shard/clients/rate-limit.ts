@@ -1,4 +1,4 @@
-/** Allows an action, such as a log line that clients can cause, once per interval. */
+/** Limits an action to once per interval, for example a log line that clients can trigger. */
 export class RateLimit {
   readonly #intervalMs: number;
   #nextMs = 0;

@@ -1,11 +1,11 @@
 /**
- * The member as its clients see it: makes sessions, says whether a command may run here (slots, role,
- * hand-over, limits), and lets replies go when they may.
+ * Implements the client-serving side of a member. It creates sessions, decides whether a command may run on this member
+ * (slots, role, switchover, limits), and releases replies.
  *
- * Sessions write what may leave this turn into one buffer, `replies`, and stand in `#turn`; when the turn ends and
- * the clocks were read, each is released up to the newest committed batch. Those that must wait for longer then
- * stand among the withheld and are released when more is committed, or the lease is back. So a reply needs no
- * timer, no closure and, unless it waits, no copy.
+ * Sessions write replies into one shared buffer, `replies`, and are listed in `#turn`. At the end of the event-loop
+ * iteration the clocks are read, and each session is released up to the newest committed batch. Sessions that must wait
+ * longer join the pending sessions, which are released after later commits or when the lease is renewed. A reply
+ * therefore needs no timer and no closure, and is copied only if it waits.
  */
 import { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
@@ -54,9 +54,9 @@ import { Relays } from './pubsub-relay.ts';
 import { PARK, Routes } from '#node/shard/slots/routes.ts';
 import { WithheldSessions } from './pending-sessions.ts';
 
-/** The buffer's size from which on it is given back when it is empty. */
+/** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
-/** With so many bytes of replies a turn ends early: they leave while the processor's cache still holds them. */
+/** An iteration ends early after this many reply bytes, so that they are sent while they are still in the CPU cache. */
 const MANY_REPLY_BYTES = 256 * 1024;
 
 const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNoPrimary };
@@ -90,9 +90,9 @@ export class ServingHost implements ClientsState, Clients {
   readonly lossBound: LossBound | null;
   turnMs: number;
   overloaded = false;
-  /** Writes are refused for want of room on disks; as of the last tick. */
+  /** Writes are refused because disk space is low, as of the last tick. */
   diskFull = false;
-  /** It is this primary's own disk that is full, and a majority's are not. */
+  /** Only this primary's disk is full; a majority still has free space. */
   othersHaveRoom = false;
   readonly blocked = new BlockedSessions(this);
   readonly readers: Readers;
@@ -107,32 +107,32 @@ export class ServingHost implements ClientsState, Clients {
   readonly functions: FunctionTable;
   readonly lua: LuaParts;
   readonly #member: MemberState;
-  /** What a primary answers waits for an entry that was sent after it, whatever the clocks say. */
+  /** `reads: log`: the primary's replies wait for an entry proposed after the command ran, regardless of clocks. */
   readonly #readsByLog: boolean;
   readonly #limits: MemberLimits;
   readonly #ports: MemberPorts;
   readonly #ownership: Ownership;
   readonly #routes: Routes;
-  /** Clocks are read once a turn: `turnMs` and the keyspace's time are this turn's. */
+  /** Clocks are read once per iteration. If true, `turnMs` and the keyspace's time are current. */
   #clocksRead = false;
-  /** Sessions to release when the turn ends, the first #turnCount; the array is kept, so that no turn allocates. */
+  /** The first #turnCount elements are the sessions to release when this iteration ends. The array is reused. */
   readonly #turn: (Session | null)[] = [];
   #turnCount = 0;
   /** Sessions whose replies wait for a commit or, with `#heldBack`, for a lease. */
   readonly #withheld = new WithheldSessions();
-  /** The newest batch that the withheld were released up to. */
+  /** The newest batch up to which the pending sessions were released. */
   #releasedUpTo = 0;
   #heldBack = false;
-  /** When the last turn ended, this member knew of all changes of its keys. */
+  /** At the end of the last iteration, this member was able to report all key changes to tracking clients. */
   #knewChanges = false;
   /** Refused HTTP requests are logged once a minute at most. */
   readonly #webRequestLog = new RateLimit(60_000);
-  /** Durability async: replies to writes that are not committed may leave, as of the last release. */
+  /** With async durability: replies to uncommitted writes may be sent, as of the last release. */
   #acknowledgesAll = true;
   readonly #parked = new Set<Session>();
   readonly #moves: Moves;
   readonly #clientWatch = new ClientWatch();
-  /** Sessions that stopped at a limit of their own and go on in the next turn. */
+  /** Sessions that stopped at their own limit and resume in the next iteration. */
   #later = new Set<Session>();
 
   constructor(member: MemberState, options: MemberOptions, ports: MemberPorts) {
@@ -180,7 +180,7 @@ export class ServingHost implements ClientsState, Clients {
     publishKeyEvents(this);
   }
 
-  /** Connections with replies that wait. */
+  /** The number of connections with pending replies. */
   get withheldReplies(): number {
     return this.#withheld.all.length;
   }
@@ -206,12 +206,12 @@ export class ServingHost implements ClientsState, Clients {
     if (this.diskFull) return true;
     const limitBytes = (this.maxmemoryBytes || Infinity) - this.clientMemory.borrowedBytes;
     if (this.keyspace.isWithin(limitBytes)) return false;
-    // a moment later keys may go again
+    // A slot migration suspends eviction only briefly.
     if (this.#moves.keepsKeys && !this.keyspace.eviction.isOff) return false;
     return !this.#member.deletesByItself(this.turnMs) || !this.keyspace.evictFor(limitBytes);
   }
 
-  /** Looks, once a tick, at what is judged and shown by more than the present. */
+  /** Runs the periodic checks and takes metric samples. Call it once per tick. */
   measure(nowMs: number): void {
     this.runner.scripts.ticked();
     followMemory(this);
@@ -222,7 +222,7 @@ export class ServingHost implements ClientsState, Clients {
     this.figures.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
   }
 
-  /** W7: looks at the room on the own disk, and at what a majority of the voters has at least. */
+  /** W7: checks the free space on this member's disk and on the disks of a majority of the voters. */
   #measureDisks(): void {
     const { diskReserveBytes } = this.#limits;
     const short = this.#ports.disk.freeBytes < diskReserveBytes;
@@ -266,7 +266,7 @@ export class ServingHost implements ClientsState, Clients {
   }
 
   route(slot: number, write: boolean, session: Session, entry: CommandEntry): Refusal | null {
-    // needs neither a keyspace nor a primary: every member of the shard serves its channels
+    // Pub/Sub needs neither the keyspace nor the primary: every member of the shard serves its channels.
     if (entry.isAboutChannels) {
       if (slot < 0 || this.owns(slot)) return null;
       return this.#routes.toOwner(slot, session.connection.listener);
@@ -323,12 +323,12 @@ export class ServingHost implements ClientsState, Clients {
 
   endUnit(awaitedBatch: number): void {
     const { effects } = this.keyspace;
-    // what a killed script had written are hazards until its batch is committed, which may have become empty
+    // The keys that a killed script wrote remain hazards until its batch is committed, even if that batch is now empty.
     if (awaitedBatch === this.#member.batches.openNumber) this.#member.batches.awaited = true;
     if (effects.length === 0) return;
     if (!this.waitsForCommit) this.#member.batches.noteEffects(this.turnMs);
     this.#member.closeLargeBatch();
-    // much was written in this turn, which may have taken long
+    // A large batch was just closed, so this iteration may have taken a long time.
     if (effects.length === 0 && !this.waitsForCommit) this.turnMs = this.clock.monotonicMs();
     const { inFlightBytes } = this.#member;
     if (inFlightBytes > this.#limits.maxInFlightBytes) this.overloaded = true;
@@ -377,7 +377,7 @@ export class ServingHost implements ClientsState, Clients {
     this.#withheld.delete(session);
   }
 
-  /** A turn starts: sessions that may go on do. */
+  /** Starts an event-loop iteration: resumes the sessions that may continue. */
   turnStarted(): void {
     this.#readClocks();
     this.runner.resumeScript();
@@ -389,12 +389,12 @@ export class ServingHost implements ClientsState, Clients {
     for (const session of later) session.resume();
   }
 
-  /** Commands were parked, and the next turn runs or redirects them. */
+  /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
     return this.#parked.size > 0 && !this.#mustPark();
   }
 
-  /** The turn is over: lets go what may go. */
+  /** Ends an event-loop iteration: sends the replies and pushes that may be sent. */
   turnEnded(): void {
     if (this.blocked.count > 0 && !this.runner.scripts.paused) this.#lookAtBlocked();
     if (this.#turnCount > 0 || this.withheldReplies > 0) this.#release();
@@ -411,7 +411,7 @@ export class ServingHost implements ClientsState, Clients {
     if (this.clientMemory.mayResume) this.#ports.wake();
   }
 
-  /** Rule W6: the outcome of what is under way is unknown; nothing more leaves. */
+  /** Handles a step-down (W6): the outcome of uncommitted work is unknown, so none of its output is sent. */
   steppedDown(): void {
     this.runner.abandonScript();
     this.pushes.discard();
@@ -419,10 +419,10 @@ export class ServingHost implements ClientsState, Clients {
     this.pause.end();
     const { committedNumber } = this.#member.batches;
     for (const session of this.sessions.values()) {
-      // an acknowledged write may be lost (async): WAIT must not take another's place in the log for it
+      // With async durability an acknowledged write may be lost. WAIT must not count the entry that replaces it.
       const isOpen = session.entangled || session.lastWrite > committedNumber;
-      // What a plain client listens to, or waits for, happens at the primary alone. He comes again when he is closed,
-      // as with any server that is started anew; UNBLOCKED is a fault to most, at which workers of Celery end.
+      // In standalone mode, the events that a client listens to or is blocked on occur only on the primary. A closed
+      // client reconnects as after a server restart, whereas most treat UNBLOCKED as fatal (Celery workers exit).
       const waits = session.listens || session.blocked;
       if (isOpen || (waits && !this.clusterMode)) session.abort();
     }
@@ -432,7 +432,7 @@ export class ServingHost implements ClientsState, Clients {
     this.blocked.unblock();
   }
 
-  /** Parameters have changed: those that this part of the member goes by are read anew. */
+  /** Applies changed parameters to the client-serving side. */
   settingsChanged(): void {
     followSettings(this, this.#clientWatch, this.#limits);
     for (const session of this.sessions.values()) session.limitsChanged();
@@ -442,7 +442,7 @@ export class ServingHost implements ClientsState, Clients {
     for (const session of this.sessions.values()) session.usersChanged();
   }
 
-  /** This member serves reads of its shard as a replica: in touch with its leader, nothing uncommitted inside. */
+  /** This member can serve replica reads: it has recent contact with its leader and no uncommitted changes. */
   get freshReplica(): boolean {
     const { batches, caughtUpOnce, raft, rebuilding, leaderContactMs } = this.#member;
     if (batches.inFlightCount > 0 || !caughtUpOnce || raft.leaderId === '' || rebuilding)
@@ -450,7 +450,7 @@ export class ServingHost implements ClientsState, Clients {
     return this.clock.monotonicMs() - leaderContactMs <= this.#limits.replicaMaxStalenessMs;
   }
 
-  /** No leader is known, but not for long. */
+  /** No leader is known, and that has been so for less than `leaderlessParkMs`. */
   get electing(): boolean {
     if (this.#member.raft.leaderId !== '') return false;
     const leaderlessMs = this.#member.role.leaderlessMs(this.clock.monotonicMs());
@@ -501,7 +501,7 @@ export class ServingHost implements ClientsState, Clients {
     return member.state === 'pending' || this.electing;
   }
 
-  /** A primary answers within its lease; a replica answers from what is committed. */
+  /** A primary replies only within its lease. A replica can always reply, because its data is committed. */
   #mayRelease(): boolean {
     if (this.#member.role.reloading) return false;
     return this.#member.state === 'primary' ? this.#member.leaseHolds() : true;
@@ -527,7 +527,10 @@ export class ServingHost implements ClientsState, Clients {
     this.#releaseWithheld(upTo);
   }
 
-  /** Who caches is to forget everything when this member may not know, or may not tell, what has changed. */
+  /**
+   * Sends BCAST invalidations, and invalidates all client-side caches when the primary loses its lease or the replica
+   * becomes stale.
+   */
   #lookAfterCaches(): void {
     this.caches.broadcast();
     const { state } = this.#member;
@@ -537,7 +540,7 @@ export class ServingHost implements ClientsState, Clients {
     this.#knewChanges = knows;
   }
 
-  /** After the replies of the same commit. */
+  /** Must run after the replies of the same commit have been released. */
   #releasePushes(): void {
     const upTo = this.#mayRelease() ? this.#member.batches.committedNumber : LEAVES_AT_ONCE;
     this.pushes.release(upTo);

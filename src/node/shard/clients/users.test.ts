@@ -10,7 +10,7 @@ function user(name: string, accessString: string): UserDefinition {
   return { name, on: true, passwordSha256: [], noPassword: true, accessString };
 }
 
-test('a user with a wrong rule is left out and named with the rule; the others stand as they are', () => {
+test('a user with an invalid rule is skipped and reported with that rule, and the others are kept', () => {
   const { table, refused } = usersOf(
     4,
     [

@@ -1,6 +1,6 @@
 /**
- * Settings to the table of users. A user whose rules this version does not understand is left out as a
- * whole, never widened, and the others stand.
+ * Builds the ACL user table from the settings. A user with a rule that this version does not understand is skipped
+ * entirely, so that permissions are never widened. The other users are kept.
  */
 import { invariant } from '#base/invariant.ts';
 import type { CommandCatalog } from '#node/acl/catalog.ts';
@@ -11,10 +11,10 @@ export interface UsersOfSettings {
   readonly refused: readonly RefusedUser[];
 }
 
-/** A user that was left out. */
+/** A user that was skipped. */
 export interface RefusedUser {
   readonly name: string;
-  /** In words; names the rule. */
+  /** An error message that names the rule. */
   readonly message: string;
 }
 
@@ -32,6 +32,6 @@ export function usersOf(
     else refused.push({ name: user.name, message: alone.message });
   }
   const table = UserTable.of(revision, understood, catalog);
-  invariant(table instanceof UserTable, 'users that are understood alone are understood together');
+  invariant(table instanceof UserTable, 'users that are valid separately are valid together');
   return { table, refused };
 }

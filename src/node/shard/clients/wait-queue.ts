@@ -1,6 +1,6 @@
 /**
- * Sessions in the order of a number that each has: mostly they come at the end and go from the front. Those with the
- * same number stand in the order of their ids.
+ * Implements a queue of sessions sorted by a number (a batch number or a deadline), and then by session ID. It is
+ * fastest for the usual pattern: add at the end, remove from the front.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Session } from '#node/session/session.ts';
@@ -9,7 +9,7 @@ export class WaitingLine {
   readonly #numbers: number[] = [];
   readonly #sessions: Session[] = [];
 
-  /** Null when nobody waits. */
+  /** Null if the queue is empty. */
   get first(): Session | null {
     return this.#sessions.length === 0 ? null : this.#sessions[0];
   }
@@ -20,12 +20,15 @@ export class WaitingLine {
     this.#sessions.splice(at, 0, session);
   }
 
-  /** @param number with which the session was added */
+  /** @param number the number with which the session was added. */
   delete(number: number, session: Session): void {
     const at = this.#placeOf(number, session.id);
-    invariant(this.#sessions[at] === session, 'who leaves the line stands in it');
+    invariant(
+      this.#sessions[at] === session,
+      'a session that is removed from the wait queue is in it',
+    );
     if (at === 0) {
-      // moves nothing
+      // `shift` does not move the other elements.
       this.#numbers.shift();
       this.#sessions.shift();
     } else {
@@ -34,7 +37,7 @@ export class WaitingLine {
     }
   }
 
-  /** Where this number and id stand or would stand. */
+  /** Returns the position at which this number and ID are, or would be inserted. */
   #placeOf(number: number, id: number): number {
     let from = 0;
     let to = this.#numbers.length;

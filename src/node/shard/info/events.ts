@@ -1,4 +1,7 @@
-/** What a member tells the people who watch it; the shell writes these as log events. No user data but one key name. */
+/**
+ * Defines the events that a member reports to administrators. The server writes them to its log. They contain no user
+ * data except the key name of a conflict.
+ */
 export interface MemberEvents {
   leaderChanged(term: number, leaderId: string, role: string): void;
   stateChanged(state: 'replica' | 'pending' | 'primary', term: number): void;
@@ -7,24 +10,24 @@ export interface MemberEvents {
   clockJumped(byMs: number): void;
   settingsApplied(revision: number): void;
   snapshotStarted(index: number): void;
-  /** A file is durable under its name: of this member's own keyspace, or fetched. */
+  /** A snapshot file, created locally or fetched, is durable under its final name. */
   snapshotPublished(index: number, sizeBytes: number, tookMs: number): void;
-  /** One in the making, or one that was read, is of no use. */
+  /** A snapshot that was being written or read is unusable. */
   snapshotDiscarded(index: number, reason: string): void;
-  /** This member, or a file that it was sent, does not hold what the primary held at the same entry. */
+  /** This member's keyspace, or a fetched snapshot, differs from the primary's data at the same entry. */
   snapshotDiffers(index: number): void;
   /**
    * Entry `index` does not fit the keyspace (`#node/keyspace/effects/conflicts.ts`); `key` is valid during the call.
    */
   conflict(index: number, key: Uint8Array | null, reason: string): void;
-  /** The log here begins anew after a snapshot from another member. */
+  /** The local log restarts after a snapshot from another member. */
   snapshotInstalled(index: number): void;
-  /** That member's version does not read the log any more: it gets nothing of it until it is a newer one. */
+  /** That member's version cannot read the log's format level. It receives no entries until it is upgraded. */
   memberTooOld(memberId: string): void;
-  /** The shard goes on in a later generation, without this member: it gives its memberId up. */
+  /** The shard has continued in a later generation without this member, which gives up its memberId. */
   outdated(): void;
-  /** A web page made a browser send commands; told once a minute at most. */
+  /** An HTTP request, probably from a browser, was rejected. Reported at most once per minute. */
   webRequestRefused(address: string): void;
-  /** A user's rules name something that this version does not know; the user does not exist here. */
+  /** A user was skipped because its rules name something that this version does not know. */
   userRefused(message: string): void;
 }

@@ -1,4 +1,4 @@
-/** What INFO says of a member: its own figures and those of the process that it runs in. */
+/** Collects the data for INFO from the member and its process. */
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
@@ -187,7 +187,7 @@ export function replicationOf(
   const replicas: InfoReplica[] = [];
   for (const follower of raft.progress()) {
     const endpoint = endpointOf(follower.id);
-    if (endpoint === undefined) continue; // a log member, or not known yet
+    if (endpoint === undefined) continue; // A log member, or not known yet.
     const lagSeconds = Math.max(0, (now - follower.lastContactMs) / 1000);
     const online = follower.caughtUp;
     replicas.push({ ...endpoint, online, offset: follower.match, lagSeconds });

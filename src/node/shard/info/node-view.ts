@@ -1,4 +1,4 @@
-/** The node as INFO, CLUSTER, CLIENT and ACL commands see it. */
+/** Implements `NodePort`, through which commands such as INFO, CLUSTER, CLIENT and ACL access the node. */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { AclLog } from '#node/acl/log.ts';
 import type { UserTable } from '#node/acl/users.ts';
@@ -168,7 +168,7 @@ export class NodeView implements NodePort {
 
   replicasHolding(write: number): number {
     const { batches, raft } = this.#member;
-    // nobody counts who has said nothing yet
+    // A follower that has acknowledged nothing yet does not count.
     const index = Math.max(1, batches.lastIndexOf(write));
     const { logMembers } = this.#options.identity;
     let replicas = 0;
@@ -193,7 +193,7 @@ export class NodeView implements NodePort {
     return dataVoters(descriptor).some(({ memberId }) => memberId === leader) ? leader : '';
   }
 
-  /** This shard's own by its log, others' by gossip. */
+  /** This shard's slots come from its log, and those of other shards from gossip. */
   #slotsOf({ shard }: ShardDescriptor): readonly (readonly [number, number])[] {
     const { identity, ownership, map } = this.#options;
     return shard === identity.shard ? ownership.spans : map.rangesOf(shard);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { CommandStatistics } from '#node/session/statistics.ts';
 import { Figures } from './rates.ts';
 
-test('rates are those of the last second and a half', () => {
+test('rates cover the last 1.5 seconds', () => {
   const statistics = new CommandStatistics(1);
   const figures = new Figures();
   expect(figures.rates.commands).toBe(0);

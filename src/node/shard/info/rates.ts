@@ -1,10 +1,10 @@
-/** What INFO says of the time before now: how fast counters rose in the last second and a half, and peaks. */
+/** Samples counters for INFO: command and network rates over the last 1.5 seconds, and peak memory. */
 import type { InfoData } from '#node/commands/server/info-data.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
 
 const SAMPLES = 16;
 const SAMPLE_MS = 100;
-/** Numbers of a sample: its time, commands, bytes in, bytes out. */
+/** The numbers per sample: time, commands, input bytes and output bytes. */
 const WIDTH = 4;
 
 export class Figures {
@@ -13,7 +13,7 @@ export class Figures {
   #taken = 0;
   #peakBytes = 0;
 
-  /** Call often; looks at the counters ten times a second. */
+  /** Samples the counters ten times per second. Call it often. */
   sample(nowMs: number, statistics: CommandStatistics, memoryBytes: number): void {
     if (memoryBytes > this.#peakBytes) this.#peakBytes = memoryBytes;
     const ring = this.#ring;
@@ -33,13 +33,13 @@ export class Figures {
     };
   }
 
-  /** The most memory that was in use, with what is now. */
+  /** Returns the peak memory use, including the current value. */
   peakBytes(memoryBytes: number): number {
     this.#peakBytes = Math.max(this.#peakBytes, memoryBytes);
     return this.#peakBytes;
   }
 
-  /** The counters have gone back to 0. */
+  /** Call after the counters have been reset. */
   reset(): void {
     this.#taken = 0;
   }

@@ -22,7 +22,7 @@ function effects(bytes: number): ByteWriter {
   return writer;
 }
 
-test('what is committed in the term that proposed it was executed, part by part', () => {
+test('each entry of a batch that is committed in its own term counts as executed', () => {
   const batches = new Batches(10);
   const leader = proposer(2, 4);
   batches.close(leader, effects(25), 0, 0);
@@ -36,7 +36,7 @@ test('what is committed in the term that proposed it was executed, part by part'
   expect(batches.judge(8, 3)).toBe('foreign');
 });
 
-test('a batch in whose place another leader has an entry is lost', () => {
+test("a batch is lost if another leader's entry replaces one of its entries", () => {
   const batches = new Batches(10);
   batches.close(proposer(2, 4), effects(25), 0, 0);
   expect(batches.judge(5, 2)).toBe('executed');
@@ -44,8 +44,8 @@ test('a batch in whose place another leader has an entry is lost', () => {
   expect(batches.judge(6, 3)).toBe('lost');
 });
 
-test('W6: a batch is lost with the first entry of a later term before it, not only with one in its place', () => {
-  // 5 is a batch, 6 and 7 are a checkpoint and a config entry, 8 is a batch; the next leader has 5 and goes on at 6
+test('W6: a batch is also lost if an entry of a later term is committed before its index', () => {
+  // Entries 5 and 8 are batches, 6 is a checkpoint and 7 a config entry. The next leader has 5 and continues at 6.
   const batches = new Batches(100);
   const leader = proposer(2, 4);
   batches.close(leader, effects(20), 0, 0);

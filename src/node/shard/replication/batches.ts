@@ -1,13 +1,13 @@
 /**
- * Group commit: the open batch collects effects while earlier ones are on their way to a majority of disks.
+ * Implements group commit: the open batch collects effects while earlier batches are being replicated.
  *
- * Batches are numbered from 1 for the life of the process. A reply waits for a batch number, not for a log
- * index, since a batch learns its indexes only when it closes, and a large unit takes several entries.
+ * Batches are numbered from 1 for the life of the process. A reply waits for a batch number, not for a log index,
+ * because a batch gets its indexes only when it closes, and a large unit takes several entries.
  *
  * Invariants:
- * - numbers rise by one with each closed batch; in-flight batches are in order of number, index and term;
- * - a batch is committed only when its last entry is committed *in the term that proposed it*;
- * - effects executed here are in the open batch, in flight, or committed: never nowhere.
+ * - The number increases by one with each closed batch. In-flight batches are ordered by number, index and term.
+ * - A batch is committed only when its last entry is committed *in the term that proposed it*.
+ * - Every effect executed on this member is in the open batch, in flight or committed.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -26,19 +26,19 @@ interface InFlight {
   readonly lastIndex: number;
   readonly term: number;
   readonly bytes: number;
-  /** Monotonic time since which it has effects. */
+  /** The monotonic time of its first effect. */
   readonly sinceMs: number;
 }
 
-/** The last index is known of so many batches: beyond, a later one's stands for it. A power of two. */
+/** The number of recent batches whose last index is kept; a power of two. Older batches use a later batch's index. */
 const RECENT = 1024;
 
 export class Batches {
-  /** The number that effects made now wait for. */
+  /** The number of the open batch, which receives new effects. */
   openNumber = 1;
   /** Every batch up to this number is committed. */
   committedNumber = 0;
-  /** Something waits for the open batch, with or without effects: it closes with an entry in any case. */
+  /** A reply waits for the open batch, so it must be logged even if it has no effects. */
   awaited = false;
   /** Bytes of effects closed and not committed. */
   inFlightBytes = 0;
@@ -50,15 +50,15 @@ export class Batches {
   /** The payload that is being proposed. */
   readonly #payload = new ByteWriter();
   #inFlight: InFlight[] = [];
-  /** As of a batch in flight, for the open one; infinite when nobody noted effects in it. */
+  /** The `sinceMs` of the open batch; infinite if no effects were noted in it. */
   #openSinceMs = Number.POSITIVE_INFINITY;
 
-  /** @param maxEntryBytes most bytes of effects in one entry; larger units are logged in parts. */
+  /** @param maxEntryBytes the maximum bytes of effects in one entry; larger units are logged in parts. */
   constructor(maxEntryBytes: number) {
     this.#maxEntryBytes = maxEntryBytes;
   }
 
-  /** The newest number that has or will have effects. */
+  /** Returns the number of the newest batch with effects, including the open batch if it is not empty. */
   newestNumber(openBytes: number): number {
     return openBytes > 0 ? this.openNumber : this.openNumber - 1;
   }
@@ -68,19 +68,22 @@ export class Batches {
     return (this.#inFlight[0]?.number ?? this.openNumber) - 1;
   }
 
-  /** The last index of batch `number`; 0 for 0, infinite while it is open, a later one if that was long ago. */
+  /**
+   * Returns the last log index of batch `number`: 0 for batch 0, Infinity for the open batch, and a later index for a
+   * very old batch.
+   */
   lastIndexOf(number: number): number {
     if (number === 0) return 0;
     if (number >= this.openNumber) return Number.POSITIVE_INFINITY;
     return this.#lastIndexes[Math.max(number, this.openNumber - RECENT) % RECENT];
   }
 
-  /** The open batch has effects since `nowMs` at the latest. */
+  /** Records that the open batch has had effects since `nowMs` at the latest. */
   noteEffects(nowMs: number): void {
     if (this.#openSinceMs > nowMs) this.#openSinceMs = nowMs;
   }
 
-  /** The open batch has no effects any more, and nobody waits for it. */
+  /** Records that the open batch has no effects and that no reply waits for it. */
   noteNoEffects(): void {
     this.awaited = false;
     this.#openSinceMs = Number.POSITIVE_INFINITY;
@@ -96,11 +99,11 @@ export class Batches {
   }
 
   /**
-   * Proposes the effects as one batch and clears them. False, with the effects untouched, when Raft takes
-   * no proposals (not the leader any more, or handing over).
+   * Proposes the effects as one batch and clears them. Returns false and leaves them untouched if Raft accepts no
+   * proposals, because this member is no longer the leader or is transferring leadership.
    */
   close(proposer: Proposer, effects: ByteWriter, shardTimeMs: number, nowMs: number): boolean {
-    invariant(effects.length > 0 || this.awaited, 'a batch is proposed for something');
+    invariant(effects.length > 0 || this.awaited, 'a proposed batch has effects or is awaited');
     const { term } = proposer;
     const payload = this.#payload;
     const size = effects.length;
@@ -114,7 +117,7 @@ export class Batches {
       encodeEffects(payload, shardTimeMs, flags, effects.bytes, start, end);
       const index = proposer.propose(KIND_EFFECTS, payload.written, nowMs);
       if (index === 0) {
-        invariant(start === 0, 'Raft refuses between the parts of one batch');
+        invariant(start === 0, 'Raft must not refuse a proposal between the parts of one batch');
         return false;
       }
       invariant(lastIndex === 0 || index === lastIndex + 1, 'the parts of a batch are contiguous');
@@ -142,22 +145,26 @@ export class Batches {
   }
 
   /**
-   * What a committed entry means to the batches in flight: `executed` when it is one of theirs (its effects are
-   * in the keyspace), `lost` when another leader's entry took the place of one of theirs, else `foreign`.
+   * Classifies a committed entry against the batches in flight. It is `executed` if it belongs to one of them, so its
+   * effects are already in the keyspace. It is `lost` if another leader has replaced one of their entries, and
+   * otherwise `foreign`.
    *
-   * Entries of other kinds stand between batches. One of a later term before a batch says that the batch is lost as
-   * well: terms do not fall along the log.
+   * Entries of other kinds can appear between batches. An entry of a later term before a batch also means that the
+   * batch is lost, because terms never decrease along the log.
    */
   judge(index: number, term: number): 'executed' | 'lost' | 'foreign' {
     const head = this.#inFlight[0];
     if (head === undefined) return 'foreign';
     if (term > head.term) return 'lost';
     if (index < head.firstIndex) return 'foreign';
-    invariant(index <= head.lastIndex, 'committed entries are judged in order, advance() between');
+    invariant(
+      index <= head.lastIndex,
+      'committed entries are classified in order, with advance() after each',
+    );
     return head.term === term ? 'executed' : 'lost';
   }
 
-  /** The entries up to `index` are committed and were judged executed. True when a batch is finished. */
+  /** Records that the entries up to `index` are committed and `executed`. Returns true if this completes a batch. */
   advance(index: number): boolean {
     let finished = 0;
     for (const batch of this.#inFlight) {
@@ -170,13 +177,13 @@ export class Batches {
     return finished > 0;
   }
 
-  /** Forgets what is in flight: the keyspace is rebuilt from the log alone. */
+  /** Drops the batches in flight, because the keyspace is rebuilt from the log alone. */
   abandon(): void {
     this.#inFlight = [];
     this.inFlightBytes = 0;
     this.noteNoEffects();
     this.committedNumber = this.openNumber;
-    // nobody waits for this one, but it may come to stand for earlier ones
+    // No reply waits for this batch, but `lastIndexOf` may later use it for older batches.
     this.#lastIndexes[this.openNumber % RECENT] = this.lastIndexOf(this.openNumber - 1);
     this.openNumber++;
   }

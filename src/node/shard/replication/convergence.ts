@@ -24,7 +24,7 @@ interface ConvergingMember
 
 /** How often a request for a checkpoint is repeated: it does not survive a failover or a lost frame. */
 const REQUEST_EVERY_MS = 5000;
-/** Conflicts that are logged until the next comparison. The metric counts all. */
+/** The most conflicts that are logged between two comparisons. The metric counts all. */
 const MOST_LOGGED = 100;
 const NO_PAYLOAD = new Uint8Array(0);
 
@@ -78,7 +78,7 @@ export class Convergence {
   #repair(): void {
     const { state, snapshots, host, role, applier } = this.#member;
     if (state === 'primary') {
-      // clients have seen this member's data now, so the others must follow it
+      // Clients have now seen this member's data, so the other members must converge to it.
       this.#differedIndex = 0;
       this.#uncheckedIndex = applier.appliedIndex;
       return;
