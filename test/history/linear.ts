@@ -1,42 +1,45 @@
 /**
- * Is a history of concurrent operations linearizable? The search of Wing and Gong (1993) as Lowe made it fast
- * ("Testing for linearizability", 2017): operations are taken in an order that real time allows, each of them
- * checked against a sequential model; a set of operations and a state that was reached before is not tried again.
+ * Checks whether a history of concurrent operations is linearizable. It uses the search of Wing and Gong (1993) with
+ * Lowe's optimization ("Testing for linearizability", 2017). Operations are linearized in an order that real time
+ * allows, and each is checked against a sequential model. A combination of linearized operations and state that was
+ * reached before is not tried again.
  *
- * An operation whose outcome is unknown may take effect at any time after it was sent, or never: it has no end, and
- * the search is over when all that have an end are in order. It is tried as late as possible.
+ * An operation whose outcome is unknown may take effect at any time after it was sent, or never. It has no end, and is
+ * tried as late as possible. The search succeeds when all operations that have an end are linearized.
  *
- * The caller splits a history into parts that do not touch each other (locality, Herlihy and Wing 1990), which is what
- * keeps the search short; a number of steps bounds it.
+ * The caller splits a history into independent parts (locality, Herlihy and Wing 1990), which keeps the search short. A
+ * step limit bounds it.
  */
 export interface Operation {
-  /** Where in the order of all observed events it was sent. */
+  /** The position of the request in the order of all observed events. */
   readonly start: number;
-  /** Where its reply came; Infinity when none did. No two starts or ends are equal. */
+  /** The position of the reply, or Infinity if none arrived. No two starts or ends are equal. */
   readonly end: number;
 }
 
 /** A sequential object. States are immutable; equal states have equal texts. */
 export interface Model<State extends { readonly text: string }, Op extends Operation> {
   readonly initial: State;
-  /** All states that `op` may leave behind, if it can have its observed outcome in `state`; none when it cannot. */
+  /**
+   * Returns all states that can follow `op` with its observed outcome. Empty if that outcome is impossible in `state`.
+   */
   step(state: State, op: Op): readonly State[];
-  /** With its observed outcome, `op` changes nothing in any state that allows that outcome. */
+  /** Returns true if `op`, with its observed outcome, changes nothing in any state that allows that outcome. */
   isIdle(op: Op): boolean;
 }
 
 export type Verdict =
   | { readonly kind: 'linearizable'; readonly steps: number }
-  /** No order explains it. `longest`: the most operations that could be put in order. */
+  /** No valid order exists. `longest` is the longest sequence of operations that could be linearized. */
   | { readonly kind: 'violated'; readonly steps: number; readonly longest: readonly number[] }
-  /** Too many orders to try. */
+  /** The step limit was reached. */
   | { readonly kind: 'undecided'; readonly steps: number };
 
 /** The start or the end of an operation, in a doubly linked list. */
 interface Node {
-  /** Position of the operation. */
+  /** The index of the operation. */
   readonly op: number;
-  /** The node of its end; null for an end, and for an operation without one. */
+  /** The operation's end node. Null in an end node, and for an operation without an end. */
   readonly end: Node | null;
   readonly isEnd: boolean;
   next: Node | null;
@@ -47,15 +50,15 @@ interface Choice<State> {
   readonly node: Node;
   readonly before: State;
   readonly states: readonly State[];
-  /** Which of them was taken. */
+  /** The index of the chosen state in `states`. */
   readonly at: number;
-  /** Nothing else need be tried in its place. */
+  /** True if backtracking need not try any alternative to this choice. */
   readonly forced: boolean;
 }
 
 /**
- * Looks for an order of `operations` that the model allows.
- * @param mostSteps how many calls of the model to make at most.
+ * Searches for an order of `operations` that the model allows.
+ * @param mostSteps the maximum number of calls to the model.
  */
 export function checkLinearizable<State extends { readonly text: string }, Op extends Operation>(
   model: Model<State, Op>,
@@ -82,11 +85,12 @@ export function checkLinearizable<State extends { readonly text: string }, Op ex
         states = model.step(state, op);
         at = 0;
         taken.add(node.op);
-        // What never changes anything may as well be taken now: in any order that takes it later it can be moved here.
+        // An operation that never changes the state can be linearized now: any valid order that has it later can move
+        // it here.
         const { text } = state;
         forced = model.isIdle(op) && states.some((next) => next.text === text);
         if (forced) states = [state];
-        // What need not have happened is of no use where it changes nothing: it may be of use later.
+        // An operation with an unknown outcome is useless where it changes nothing, so keep it for later.
         else if (op.end === Infinity) states = states.filter((next) => next.text !== text);
       }
       while (at < states.length && tried.has(taken.key + states[at].text)) at++;
@@ -107,7 +111,7 @@ export function checkLinearizable<State extends { readonly text: string }, Op ex
         continue;
       }
     }
-    // an operation has ended, or the list, and was not taken: some choice was wrong
+    // The search reached the end of the list, or the end of an operation that is not linearized. Backtrack.
     if (stack.length > longest.length) longest = stack.map((choice) => choice.node.op);
     for (;;) {
       const choice = stack.pop();
@@ -124,7 +128,7 @@ export function checkLinearizable<State extends { readonly text: string }, Op ex
   return { kind: 'linearizable', steps };
 }
 
-/** The set of operations that are in order, with a key for it. */
+/** The set of linearized operations, with a string key for memoization. */
 class Taken {
   readonly #words: Uint16Array;
 
@@ -145,7 +149,7 @@ class Taken {
   }
 }
 
-/** All starts and ends by time; starts without an end stand just before the next end. */
+/** Links all starts and ends in time order. A start without an end is placed just before the next end. */
 function list(operations: readonly Operation[]): Node {
   const marks: { readonly at: number; readonly order: number; readonly node: Node }[] = [];
   const head = nodeOf(-1, null, false);

@@ -17,20 +17,20 @@ test('a history with reads in order has no violations', () => {
   expect(registers.violations()).toEqual([]);
 });
 
-test('a read older than an acknowledged write is found', () => {
+test('a read older than an acknowledged write is detected', () => {
   const registers = history();
   registers.read('k', 1, 31, 32);
   expect(registers.violations()).toHaveLength(1);
 });
 
-test('a read that goes back behind an earlier read is found', () => {
+test('a read that returns an older value than an earlier read is detected', () => {
   const registers = history();
   registers.read('k', 2, 21, 22);
   registers.read('k', 1, 23, 24);
   expect(registers.violations()).toHaveLength(1);
 });
 
-test('a value from nowhere or from the future is found', () => {
+test('a value that was never written, or was written later, is detected', () => {
   const registers = history();
   registers.read('k', 7, 40, 41);
   registers.read('k', 2, 11, 12);

@@ -1,9 +1,10 @@
 /**
- * The check of a history of single-writer registers: each key is written by one client with rising numbers
- * and read by anyone. Such a history is linearizable exactly when (times are those of one observer):
+ * Checks a history of single-writer registers. One client writes increasing numbers to each key, and any client reads
+ * it. With all times taken by one observer, such a history is linearizable exactly if:
  * - a read that started after a write was acknowledged sees that value or a later one;
  * - a read sees no value that had not been sent when the read ended;
- * - of two reads, one over before the other began, the later sees no older value.
+ * - a read that started after another read ended sees no older value than that read.
+ *
  * A write whose outcome is unknown may take effect at any time or never.
  */
 export interface Write {
@@ -16,7 +17,7 @@ export interface Write {
 
 export interface Read {
   readonly key: string;
-  /** 0: the key was not there. */
+  /** 0 if the key did not exist. */
   readonly value: number;
   readonly startMs: number;
   readonly endMs: number;
@@ -26,7 +27,7 @@ export class Registers {
   readonly writes: Write[] = [];
   readonly reads: Read[] = [];
 
-  /** A write is sent; set its `ackMs` when it is acknowledged. */
+  /** Records that a write was sent. Set its `ackMs` when it is acknowledged. */
   writing(key: string, value: number, startMs: number): Write {
     const write = { key, value, startMs, ackMs: Number.POSITIVE_INFINITY };
     this.writes.push(write);
@@ -41,7 +42,7 @@ export class Registers {
     return this.writes.filter((write) => write.ackMs !== Number.POSITIVE_INFINITY).length;
   }
 
-  /** What breaks the rules, in words; empty for a linearizable history. */
+  /** Returns a description of each violation. Empty for a linearizable history. */
   violations(): string[] {
     const found: string[] = [];
     const keys = new Set(this.writes.map((write) => write.key));
@@ -77,7 +78,7 @@ function violationsOfKey(key: string, writes: Write[], reads: Read[]): string[] 
     if (read.value < acked) found.push(`${span}, but ${acked} was acknowledged before`);
     if (read.value < seen) found.push(`${span}, but ${seen} was seen before`);
     const startMs = read.value === 0 ? 0 : sent.get(read.value);
-    if (startMs === undefined) found.push(`${span}, which nobody wrote`);
+    if (startMs === undefined) found.push(`${span}, which no client wrote`);
     else if (startMs > read.endMs) found.push(`${span}, which was sent later`);
   }
   return found;

@@ -1,6 +1,6 @@
 /**
- * The package as people install it: with the Node of this machine or the one that it brings. Takes minutes and a GB of
- * disk, because npm installs what it is built with when it comes from a Git repository.
+ * Installs and runs the npm package as a user would, with this machine's Node or the Node that the package depends on.
+ * Takes minutes and 1 GB of disk, because npm installs the build dependencies when it installs from a Git repository.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
@@ -15,18 +15,18 @@ import { lineOf, withReal } from '../docs/excerpts.ts';
 const ROOT = join(import.meta.dirname, '../..');
 const MINUTES = 60_000;
 
-/** Of what `npm pack --json` says. */
+/** The fields of the `npm pack --json` output that the tests use. */
 interface Packed {
   readonly filename: string;
   readonly files: readonly { readonly path: string }[];
 }
 
 let folder: string;
-/** A repository with what stands in this checkout, committed or not. */
+/** A Git repository with the files of this checkout, including uncommitted changes. */
 let repository: string;
 let packed: Packed;
 
-/** As in a shell of somebody who has never seen this repository: no program and no setting of it. */
+/** Returns the environment of a new user's shell, without this repository's programs and settings. */
 function environment(): NodeJS.ProcessEnv {
   const ours = /^(?:npm_(?!config_)|NODE_|VITEST)/;
   const kept = Object.entries(process.env).filter(([name]) => !ours.test(name));
@@ -51,7 +51,7 @@ beforeAll(async () => {
   const list = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const files = execFileSync('git', list, { cwd: ROOT, encoding: 'utf8' }).split('\0');
   for (const file of files) {
-    // a file may be deleted and not yet committed
+    // A file may be deleted but not yet committed.
     if (file !== '' && existsSync(join(ROOT, file))) {
       cpSync(join(ROOT, file), join(repository, file));
     }
@@ -61,7 +61,7 @@ beforeAll(async () => {
   await run(repository, 'git', 'add', '--all');
   await run(repository, 'git', ...author, 'commit', '--quiet', '--message', 'as it is');
   symlinkSync(join(ROOT, 'node_modules'), join(repository, 'node_modules'));
-  // compiled once is enough: this leaves a copy in the cache folder
+  // Compile the interpreter only once. This leaves a copy in the cache folder.
   await run(ROOT, join(ROOT, 'node_modules/.bin/node'), 'src/node/lua/build.ts');
   const said = await run(repository, 'npm', 'pack', '--json', '--pack-destination', folder);
   [packed] = JSON.parse(said.slice(said.indexOf('[\n'))) as [Packed];
@@ -71,7 +71,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 }, 5 * MINUTES);
 
-test('it has what its users need, and no tests', () => {
+test('the package contains the files that users need, and no tests', () => {
   const tops = new Set(packed.files.map(({ path }) => path.split('/')[0]));
   expect([...tops].sort()).toEqual(
     ['LICENSE', 'README.md', 'bin', 'crds', 'dist', 'docs', 'examples', 'package.json'].sort(),
@@ -81,7 +81,7 @@ test('it has what its users need, and no tests', () => {
   expect(files.filter(({ path }) => /test|bench/i.test(path))).toEqual([]);
 });
 
-test('as a tarball and from a Git repository, it runs a cluster from the folder of a project', {
+test('the package runs a cluster from a project folder, installed from a tarball or a Git repository', {
   timeout: 20 * MINUTES,
 }, async () => {
   const project = join(folder, 'my project');
@@ -96,7 +96,7 @@ test('as a tarball and from a Git repository, it runs a cluster from the folder 
   expect(said).toContain('quickstart: ready after');
   expect(said).toContain(`127.0.0.1:${port}`);
   expect(existsSync(join(project, '.data/quickstart'))).toBe(true);
-  // the folder may be somebody else's
+  // The package must not write to its own folder, which another user may own.
   expect(readdirSync(installed, { recursive: true })).toEqual(before);
 
   const install = lineOf('README.md', 'npm install git+');

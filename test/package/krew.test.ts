@@ -1,4 +1,4 @@
-/** `npm run krew`, around a program of one line: building the real one and packing all that it needs takes a minute. */
+/** Tests `npm run krew` with a one-line stub program. Building and packing the real program would take a minute. */
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 
-test('the manifest fits the archive, whose program knows by which link it is called', () => {
+test('the krew manifest matches the archive, and the program detects which link invoked it', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-krew-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const at = (path: string): string => join(folder, path);

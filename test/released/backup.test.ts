@@ -1,4 +1,6 @@
-/** A backup that a released program wrote verifies and restores whole, here from two shards into one. */
+/**
+ * Tests that a backup written by a released version verifies and restores completely, here from two shards into one.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +27,7 @@ function temporaryFolder(): string {
   return folder;
 }
 
-test('d464de7', { timeout: 180_000 }, async () => {
+test('a backup written by d464de7 verifies and restores', { timeout: 180_000 }, async () => {
   const path = temporaryFolder();
   execFileSync('tar', ['-xzf', join(import.meta.dirname, 'd464de7-backup.tgz'), '-C', path]);
   const access: Access = { store: { kind: 'folder', path }, encryptionKeyFile: '' };

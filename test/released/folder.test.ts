@@ -1,7 +1,8 @@
 /**
- * Folders of data that a released program wrote open whole. Each archive is named after the commit of that program: a
- * single member that was killed, with a snapshot and a log after it. Those of 3872238 end with a torn write. The
- * poisoned ones ran `MULTI`, `GET string:2`, `EVAL "return redis.call('SADD','list','m')" 0`, `EXEC`.
+ * Tests that data folders written by released versions open with all their data. Each archive is named after the commit
+ * that wrote it. It holds the folder of a single member that was killed, with a snapshot and a log after it. The
+ * archives of 3872238 end with a torn write. The poisoned ones ran `MULTI`, `GET string:2`, `EVAL "return
+ * redis.call('SADD','list','m')" 0`, `EXEC`.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +15,7 @@ import { afterEach, expect, test } from 'vitest';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
 import { NODE_MAIN } from '#local/programs.ts';
 
-/** Where the file with term and vote says its version. */
+/** The offset of the version in the file that stores the term and vote. */
 const VERSION_AT = 8;
 const STRINGS = Array.from({ length: 40 }, (_, i) => i);
 const cleanups: (() => unknown)[] = [];
@@ -62,7 +63,7 @@ async function run(folder: string) {
     lines.push(line);
     const { msg, port, state } = JSON.parse(line) as { msg: string; port: number; state?: string };
     if (msg === 'listening for clients') clientPort = port;
-    // before that it answers LOADING
+    // Until it is the primary, the member returns LOADING.
     if (state !== 'primary') continue;
     child.stdout.resume();
     const redis = new Redis({ host: '127.0.0.1', port: clientPort });
@@ -72,7 +73,7 @@ async function run(folder: string) {
   throw new Error(`the member ended: ${lines.join('\n')}`);
 }
 
-/** What was written and not deleted; `torn` was on its way to the disk. */
+/** The expected content. The write of `torn` had not completely reached the disk. */
 const CONTENT = {
   ...Object.fromEntries(STRINGS.map((i) => [`string:${i}`, i === 0 ? null : `${i}`.repeat(i + 1)])),
   expiry: 4_102_444_800_000,
@@ -85,7 +86,7 @@ const CONTENT = {
   torn: null,
 };
 
-/** Asks all at once: processes start slowly enough. */
+/** Sends all reads concurrently, to keep the tests short. */
 async function contentOf(redis: Redis): Promise<unknown> {
   const strings = ['long', 'after', 'torn', 'new', ...STRINGS.map((i) => `string:${i}`)];
   const values = Promise.all(strings.map(async (key) => [key, await redis.get(key)] as const));
@@ -99,51 +100,59 @@ async function contentOf(redis: Redis): Promise<unknown> {
   return { ...Object.fromEntries(await values), expiry, hash, list, set: set.sort(), sorted };
 }
 
-test.each(['3872238', '3872238-encrypted'])('%s', { timeout: 180_000 }, async (name) => {
-  const folder = unpack(name);
-  const state = (): number => readFileSync(join(folder, 'data', 'log', 'state'))[VERSION_AT];
-  expect(state()).toBe(2);
-  // the second time on what the first has made of it
-  for (const written of [null, 'by this program']) {
-    const { redis, stop } = await run(folder);
-    expect(await contentOf(redis)).toEqual({ ...CONTENT, new: written });
-    expect(await redis.dbsize()).toBe(written === null ? 45 : 46);
-    await redis.set('new', 'by this program');
-    // alone it has nobody to wait for with what older programs do not read
-    await expect.poll(state, { timeout: 30_000 }).toBe(2 + FORMAT_LEVEL);
-    redis.disconnect();
-    await stop();
-  }
-});
-
-test.each(['d464de7', 'd464de7-encrypted'])('%s', { timeout: 180_000 }, async (name) => {
-  const folder = unpack(name);
-  for (const written of [null, 'by this program']) {
-    const { redis, stop } = await run(folder);
-    expect(await contentOf(redis)).toEqual({ ...CONTENT, new: written });
-    // 1 is in the snapshot, 2 in the log
-    for (const n of [1, 2]) {
-      expect(await redis.xrange(`stream${n}`, '-', '+')).toEqual([
-        ['1-1', ['f', 'v']],
-        ['2-1', ['g', 'w']],
-      ]);
-      expect(await redis.xpending(`stream${n}`, 'group')).toEqual([
-        1,
-        '1-1',
-        '1-1',
-        [['reader', '1']],
-      ]);
-      expect(await redis.call('HPEXPIRETIME', `timed${n}`, 'FIELDS', 1, 'f')).toEqual([
-        CONTENT.expiry,
-      ]);
-      expect(await redis.fcall(`answer${n}`, 0)).toBe(42);
+test.each(['3872238', '3872238-encrypted'])(
+  'the data folder of %s opens, and its format is upgraded',
+  { timeout: 180_000 },
+  async (name) => {
+    const folder = unpack(name);
+    const state = (): number => readFileSync(join(folder, 'data', 'log', 'state'))[VERSION_AT];
+    expect(state()).toBe(2);
+    // The second run opens the files that the first run left.
+    for (const written of [null, 'by this program']) {
+      const { redis, stop } = await run(folder);
+      expect(await contentOf(redis)).toEqual({ ...CONTENT, new: written });
+      expect(await redis.dbsize()).toBe(written === null ? 45 : 46);
+      await redis.set('new', 'by this program');
+      // A single member has no older peers to wait for, so it raises the format level at once.
+      await expect.poll(state, { timeout: 30_000 }).toBe(2 + FORMAT_LEVEL);
+      redis.disconnect();
+      await stop();
     }
-    expect(await redis.dbsize()).toBe(written === null ? 49 : 50);
-    await redis.set('new', 'by this program');
-    redis.disconnect();
-    await stop();
-  }
-});
+  },
+);
+
+test.each(['d464de7', 'd464de7-encrypted'])(
+  'the data folder of %s opens with all value types and functions',
+  { timeout: 180_000 },
+  async (name) => {
+    const folder = unpack(name);
+    for (const written of [null, 'by this program']) {
+      const { redis, stop } = await run(folder);
+      expect(await contentOf(redis)).toEqual({ ...CONTENT, new: written });
+      // The keys that end in 1 are in the snapshot, and those that end in 2 are in the log.
+      for (const n of [1, 2]) {
+        expect(await redis.xrange(`stream${n}`, '-', '+')).toEqual([
+          ['1-1', ['f', 'v']],
+          ['2-1', ['g', 'w']],
+        ]);
+        expect(await redis.xpending(`stream${n}`, 'group')).toEqual([
+          1,
+          '1-1',
+          '1-1',
+          [['reader', '1']],
+        ]);
+        expect(await redis.call('HPEXPIRETIME', `timed${n}`, 'FIELDS', 1, 'f')).toEqual([
+          CONTENT.expiry,
+        ]);
+        expect(await redis.fcall(`answer${n}`, 0)).toBe(42);
+      }
+      expect(await redis.dbsize()).toBe(written === null ? 49 : 50);
+      await redis.set('new', 'by this program');
+      redis.disconnect();
+      await stop();
+    }
+  },
+);
 
 test('a log that d464de7 poisoned opens, and the member logs the key', async () => {
   const { redis, lines } = await run(unpack('d464de7-poisoned-log'));

@@ -1,4 +1,6 @@
-/** `durability: async` on a simulated shard: which rules it lifts (W1, W2), and which hold all the same. */
+/**
+ * Tests `durability: async` on a simulated shard: the rules that it relaxes (W1, W2), and the rules that still hold.
+ */
 import { expect, test } from 'vitest';
 import { pass } from './clients/ask.ts';
 import { ReplyError, type SimConnection } from './clients/client.ts';
@@ -6,13 +8,13 @@ import type { SimMember } from './parts/member.ts';
 import { OPEN_ACCESS, SimShard } from './parts/shard.ts';
 
 const BOUND_MS = 300;
-/** Within so many milliseconds after the bound it shows that nothing is committed: a few ticks, by a slow clock. */
+/** A member notices within this many milliseconds that the loss bound has passed: a few ticks on a slow clock. */
 const NOTICED_MS = 20;
 const REFUSED = new ReplyError(
   'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
 );
 
-/** A serving shard whose other members' disks do not answer from now on: nothing is committed any more. */
+/** Returns a serving shard in which all disks but the primary's are stuck, so that nothing more is committed. */
 function stuckShard(
   seed: number,
   asyncLossBoundMs = BOUND_MS,
@@ -46,7 +48,7 @@ test('async: a reply to a write, and a read of it, wait for the lease and not fo
   expect(primary.member?.host.withheldBytes).toBe(0);
 });
 
-test('async: batches keep apart, unless somebody waits for one', () => {
+test('async: batches are spaced apart unless a client waits for one', () => {
   const shard = new SimShard({ seed: 12, durability: 'async' });
   const primary = shard.ready();
   pass(shard, 50);
@@ -71,12 +73,12 @@ test('async: batches keep apart, unless somebody waits for one', () => {
   client.command('INCR', 'n');
   pass(shard, 1);
   expect(lastIndex()).toBe(before + 3);
-  // the process is asked to end
+  // As at shutdown.
   primary.member?.flush();
   expect(lastIndex()).toBe(before + 4);
 });
 
-test('async: W5 holds: without a lease nothing is answered, no write either', () => {
+test('async: W5 holds: without a lease, neither reads nor writes are answered', () => {
   const shard = new SimShard({ seed: 2, durability: 'async' });
   const primary = shard.ready();
   pass(shard, 50);
@@ -85,7 +87,7 @@ test('async: W5 holds: without a lease nothing is answered, no write either', ()
   client.command('SET', 'early', '1');
   pass(shard, 1);
   expect(client.replies).toEqual(['OK']);
-  pass(shard, 165); // the lease is 0.8 × 200 ms
+  pass(shard, 165); // The lease is 0.8 × 200 ms.
   client.command('SET', 'late', '1');
   client.command('GET', 'early');
   client.command('PING');
@@ -94,7 +96,7 @@ test('async: W5 holds: without a lease nothing is answered, no write either', ()
   expect(client.closedByMember).toBe(true);
 });
 
-test('async: W6 holds: what was lost is undone, and members agree again', () => {
+test('async: W6 holds: lost writes are undone, and the members converge', () => {
   const shard = new SimShard({ seed: 3, durability: 'async' });
   const first = shard.ready();
   pass(shard, 50);
@@ -155,7 +157,7 @@ test('async: W9 holds: entries in flight are limited', () => {
   expect(client.paused).toBe(false);
 });
 
-test('async: who writes faster than disks waits and is never refused, and others read on', () => {
+test('async: clients that write faster than the disks wait without being refused, and reads continue', () => {
   const limits = { asyncLossBoundMs: BOUND_MS, maxBatchBytes: 500 };
   const shard = new SimShard({ seed: 11, durability: 'async', limits });
   const primary = shard.ready();
@@ -198,7 +200,7 @@ test('async: a reply that the lease held back beyond the bound waits for the com
   expect(client.replies).toEqual(['OK']);
 });
 
-test('async: without any commit writes wait, beyond the bound they are refused, reads go on, and it ends by itself', () => {
+test('async: without commits, writes wait and are refused after the bound; reads continue; writes resume with commits', () => {
   const { shard, client } = stuckShard(7);
   client.command('SET', 'k', 'v');
   pass(shard, BOUND_MS / 2 - 20);
@@ -233,7 +235,7 @@ test('async: without any commit writes wait, beyond the bound they are refused, 
   expect(client.replies.at(-1)).toBe('OK');
 });
 
-test('async: beyond the bound a transaction with a write is refused, one that reads is not', () => {
+test('async: after the bound a transaction that writes is refused, but a read-only one is not', () => {
   const { shard, client } = stuckShard(8);
   client.command('SET', 'k', 'v');
   client.command('MULTI');
@@ -251,7 +253,7 @@ test('async: beyond the bound a transaction with a write is refused, one that re
   expect(client.replies.slice(7)).toEqual(['OK', REFUSED, aborted]);
 });
 
-test('async: an idle time is not the age of a write', () => {
+test('async: idle time does not count toward the age of a write', () => {
   const { shard, client } = stuckShard(9);
   pass(shard, 5 * BOUND_MS);
   client.command('SET', 'k', 'v');
@@ -262,13 +264,13 @@ test('async: an idle time is not the age of a write', () => {
 
 test('async: a write that never left the open batch counts too', () => {
   const limits = { asyncLossBoundMs: BOUND_MS, diskStallMs: 50 };
-  // nobody to hand over to
+  // There is no other data member for a switchover.
   const kinds = ['data', 'log', 'log'] as const;
   const shard = new SimShard({ seed: 10, kinds, durability: 'async', limits });
   const primary = shard.ready();
   const client = shard.connect(primary);
   primary.disk.stuck = true;
-  // the first batch is closed at once, the second waits for this member's own disk, which counts as stalled by then
+  // The first batch closes at once. The second waits for this member's own disk, which counts as stalled by then.
   client.command('SET', 'a', '1');
   pass(shard, 2 * limits.diskStallMs);
   client.command('SET', 'b', '1');
@@ -282,7 +284,7 @@ test('async: a write that never left the open batch counts too', () => {
   expect(client.replies).toEqual(['OK', 'OK', 'OK', REFUSED]);
 });
 
-test('async: what a power cut takes was acknowledged within the bound', () => {
+test('async: the writes lost in a power failure were all acknowledged within the bound', () => {
   for (let seed = 100; seed < 140; seed++) {
     const { shard, primary } = stuckShard(seed);
     const { world } = shard;
@@ -316,12 +318,12 @@ test('async: what a power cut takes was acknowledged within the bound', () => {
       pass(shard, 1);
     }
     const spanMs = Math.max(0, ...lostMs) - Math.min(world.nowMs, ...lostMs);
-    // the primary's clock may be slow by a hundredth
+    // The primary's clock may be 1% slow.
     expect(spanMs, `seed ${seed}`).toBeLessThanOrEqual(BOUND_MS / 0.99 + 1);
   }
 });
 
-test('INFO says which durability it is, its bound, and how old the oldest write is', () => {
+test('INFO reports the durability mode, the loss bound and the age of the oldest uncommitted write', () => {
   const { shard, client } = stuckShard(6);
   client.command('SET', 'k', 'v');
   pass(shard, 50);

@@ -1,18 +1,18 @@
-/** Runs seeds with a planted bug until one fails. */
+/** Runs simulator seeds with a mutant (a planted bug) until one seed fails. */
 import { MOST_SEEDS, MUTANTS } from './mutants.ts';
 import { patchedSources } from './plant.ts';
 import { runSeeds } from './pool.ts';
 
 export interface Caught {
-  /** How many seeds it took, counted from the first. */
+  /** The number of seeds up to and including the failing one. */
   readonly seeds: number;
-  /** What failed, in short; null when nothing did. */
+  /** A short description of the failure, or null if no seed failed. */
   readonly by: string | null;
 }
 
-/** The first seeds with `mutant` planted, up to the first that fails. */
+/** Runs seeds from `first` with `mutant` planted, until one fails. */
 export async function catchMutant(mutant: string, first: number, jobs: number): Promise<Caught> {
-  patchedSources(mutant); // a text that is gone is no catch
+  patchedSources(mutant); // Throws if a patch no longer matches, which must not count as a catch.
   const { moves = false } = MUTANTS.find(({ name }) => name === mutant) ?? {};
   let caught: { readonly seed: number; readonly by: string } | null = null;
   try {
@@ -31,13 +31,13 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
   } catch (error) {
     return { seeds: MOST_SEEDS, by: brief(String(error)) };
   }
-  // the callback has set it, which the compiler does not see
+  // The compiler does not see that the callback assigns `caught`.
   const found = caught as { readonly seed: number; readonly by: string } | null;
   if (found === null) return { seeds: MOST_SEEDS, by: null };
   return { seeds: found.seed - first + 1, by: found.by };
 }
 
-/** The rule that a failure names. */
+/** Extracts the name of the broken rule from a failure message. */
 function brief(failure: string): string {
   const [line] = failure.split('\n');
   return line.replace(/^\w*Error: /, '').replace(/: [[{"].*$/, '');

@@ -1,6 +1,7 @@
 /**
- * What can be seen of a shard from outside, with true time, a view of every disk, and every message: the rules of the
- * Raft core (src/node/raft/SPEC.md), and those of the write path that need no client. A broken rule ends the run.
+ * Checks a simulated shard's safety rules from outside, with access to true time, every disk and every message. It
+ * covers the rules of the Raft core (src/node/raft/SPEC.md) and the write path rules that need no client. A broken rule
+ * ends the run.
  */
 import { levelOf } from '#node/raft/entry.ts';
 import type { Message } from '#node/raft/message.ts';
@@ -15,7 +16,7 @@ import type { SimShard } from './parts/shard.ts';
 export class Checks {
   readonly #shard: SimShard;
   readonly #rules: RaftRules;
-  /** `candidate/term` and who would vote for it, as far as that arrived. */
+  /** The members whose granted pre-vote has arrived, keyed by `candidate/term`. */
   readonly #promises = new Map<string, Set<string>>();
   readonly #digests = new Map<number, string>();
 
@@ -24,7 +25,7 @@ export class Checks {
     this.#rules = new RaftRules(() => shard.members);
   }
 
-  /** How often a leader was elected. */
+  /** The number of leader elections. */
   get elections(): number {
     return this.#rules.elections;
   }
@@ -39,7 +40,7 @@ export class Checks {
     return this.committed[index - 1] === term;
   }
 
-  /** A message leaves `place` (R7, R11). */
+  /** Checks a message that a member sends (R7, R11). */
   leaving(place: SimMember, message: Message): void {
     this.#rules.leaving(place, message);
     if (message.type === 'vote' && !message.handOver) this.#standing(place, message.term);
@@ -49,7 +50,7 @@ export class Checks {
     rule(known, 'a member is sent nothing that it does not read', () => message);
   }
 
-  /** A message arrives. */
+  /** Records an arriving message if it grants a pre-vote. */
   arriving(message: Message): void {
     if (message.type !== 'pre-vote-reply' || !message.granted) return;
     const key = `${message.to}/${message.term}`;
@@ -58,28 +59,28 @@ export class Checks {
     promises.add(message.from);
   }
 
-  /** `place` gives its disk something to do (R3). */
+  /** Checks the entries that a member submits to its disk (R3). */
   persisting(request: Persist): void {
     for (const entry of request.entries) this.#rules.identify(entry);
   }
 
-  /** A snapshot of its own keyspace after the entry at `index` is about to get its name. */
+  /** Checks a member that is about to publish a snapshot of its own keyspace after the entry at `index`. */
   publishing({ disk, name }: SimMember, index: number, term: number): void {
     const durable = index <= disk.base.index || disk.termAt(index) === term;
     rule(durable, 'a snapshot knows no more than its member has on disk', () => [name, index]);
   }
 
-  /** Something ran on the member. */
+  /** Checks a member after any code ran on it. */
   look(place: SimMember, member: Member): void {
     this.#rules.look(place, member.raft);
   }
 
-  /** A member found that it does not hold what the primary held at the same entry. */
+  /** Fails the run: a member found that its keyspace differs from the primary's at the same entry. */
   differs(place: SimMember, index: number): void {
     rule(false, 'R5 equal indexes mean equal keyspaces', () => [place.name, index]);
   }
 
-  /** The member begins to serve. */
+  /** Checks a member that starts to serve as the primary. */
   serves(place: SimMember, { raft, applier }: Member): void {
     const own = raft.termAt(raft.commitIndex) === raft.term;
     rule(own, 'W5 a primary has committed an entry of its term', () => place.name);
@@ -87,11 +88,11 @@ export class Checks {
     rule(level, 'W5 a primary has applied all that is committed', () => place.name);
   }
 
-  /** Bytes computed from the keyspace leave a primary. */
+  /** Checks a primary that sends a reply computed from the keyspace. */
   answering(place: SimMember, member: Member): void {
     const { raft } = member;
     rule(member.state === 'primary', 'W6 nothing leaves after a step-down', () => place.name);
-    // what was committed before the pause may leave after it
+    // Replies that were committed before an undetectable suspension may be sent after it.
     if (place.stoodUnseen) return;
     for (const { member: other, name } of this.#shard.members) {
       if (other === null || other === member || other.raft.role !== 'leader') continue;
@@ -102,7 +103,7 @@ export class Checks {
     }
   }
 
-  /** Members that have applied the same hold the same. Now and then. */
+  /** Checks that members with the same applied index have the same digest. Called periodically. */
   compareDigests(): void {
     for (const { member, kind, name } of this.#shard.members) {
       if (kind === 'log' || member === null || member.rebuilding) continue;
@@ -117,12 +118,12 @@ export class Checks {
     }
   }
 
-  /** The logs of all that run, pairwise. Slow. */
+  /** Compares the logs of all running members pairwise. This is slow. */
   compareLogs(): void {
     this.#rules.compareLogs();
   }
 
-  /** What was committed is in the log of `raft`: nothing that was acknowledged is lost. */
+  /** Checks that the log of `raft` contains every committed entry, so that no acknowledged write is lost. */
   compareCommitted(place: SimMember, raft: Raft): void {
     for (let index = firstKnown(raft); index <= this.committed.length; index++) {
       const same = index <= raft.lastIndex && raft.termAt(index) === this.committed[index - 1];
@@ -130,12 +131,12 @@ export class Checks {
     }
   }
 
-  /** R11: who would not be elected raises no term. */
+  /** Checks R11: a member that could not win an election does not raise the term. */
   #standing(place: SimMember, term: number): void {
     const voters = place.member?.raft.membership.voters ?? [];
     const promises = this.#promises.get(`${place.id}/${term}`);
     const count = 1 + voters.filter((id) => id !== place.id && promises?.has(id)).length;
-    // the membership may have changed since it stood, by one voter
+    // The membership may have changed by one voter since the pre-vote.
     const enough = count >= majorityOf(Math.max(1, voters.length - 1));
     rule(enough, 'R11 a candidate was promised a majority', () => [place.name, term]);
   }

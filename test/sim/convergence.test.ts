@@ -1,4 +1,7 @@
-/** A member whose data differs from the primary's finds out and converges, without an administrator. */
+/**
+ * Tests that a member whose data differs from the primary's detects the difference and converges without an
+ * administrator.
+ */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
@@ -37,7 +40,7 @@ function digests(shard: SimShard): Set<string | undefined> {
   return new Set(shard.members.map(({ member }) => member?.digest()?.digest));
 }
 
-test('a replica skips an effect that does not fit, asks for a comparison and reloads', () => {
+test('a replica skips an effect that does not fit, requests a digest comparison and reloads', () => {
   const { shard, replicas, client, conflicts } = setUp();
   damage(replicas[0], 'RPUSH', 'k', 'x');
   expect(ask(shard, client, 'SADD', 'k', 'm')).toBe(1);
@@ -54,7 +57,7 @@ test('a replica skips an effect that does not fit, asks for a comparison and rel
   expect(ask(shard, reader, 'SMEMBERS', 'k')).toEqual(['m']);
   expect(ask(shard, reader, 'GET', 'other')).toBe('intact');
 
-  // the comparison is not repeated, and a restart does not meet the entry again
+  // The comparison is not repeated, and a restart does not replay the entry.
   const { confirmedIndex } = replicas[0].member?.snapshots ?? {};
   shard.crash(replicas[0]);
   shard.start(replicas[0]);
@@ -63,7 +66,7 @@ test('a replica skips an effect that does not fit, asks for a comparison and rel
   expect(conflicts).toHaveLength(1);
 });
 
-test('replicas follow a primary that alone has other data', () => {
+test("replicas converge to the primary even if only the primary's data differs", () => {
   const { shard, primary, replicas, client } = setUp();
   damage(primary, 'SET', 'k', 'x');
   expect(ask(shard, client, 'EXPIRE', 'k', '1000')).toBe(1);

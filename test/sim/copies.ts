@@ -1,10 +1,13 @@
-/** Copies of bytes that cost little: memory of its own for each frame and entry would take a tenth of a seed's time. */
+/**
+ * Copies bytes cheaply into shared slabs. A separate buffer for each frame and entry would cost a tenth of a seed's run
+ * time.
+ */
 const SLAB_BYTES = 64 * 1024;
 
 let slab = new ArrayBuffer(SLAB_BYTES);
 let used = 0;
 
-/** As `bytes.slice()`; no memory is ever handed out twice. */
+/** Works like `bytes.slice()`. Slab memory is never reused. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
   if (length > SLAB_BYTES / 8) return new Uint8Array(bytes);

@@ -1,10 +1,10 @@
-/** Databases of a plain shard: in the log, in snapshots, at every member. */
+/** Tests that the numbered databases of standalone mode are kept in the log, in snapshots and on every member. */
 import { expect, test } from 'vitest';
 import { ask } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** What each database has as `k`. */
+/** Returns the value of `k` in each database. */
 function contents(shard: SimShard, client: SimConnection): unknown[] {
   return [0, 1, 2, 3].map((database) => {
     ask(shard, client, 'SELECT', String(database));
@@ -24,7 +24,7 @@ function filled(seed: number): { shard: SimShard; client: SimConnection } {
   return { shard, client };
 }
 
-test('they outlive primaries and restarts from snapshots, and so does who has changed places', () => {
+test('databases and SWAPDB results survive a failover and a restart from a snapshot', () => {
   const { shard, client } = filled(91);
   const first = shard.ready();
   ask(shard, client, 'SWAPDB', '0', '2');
@@ -45,7 +45,7 @@ test('they outlive primaries and restarts from snapshots, and so does who has ch
   expect(contents(shard, shard.connect(replica))).toEqual(['2', '1', '0', null]);
 });
 
-test('W6: SWAPDB, MOVE and FLUSHDB that a primary could not commit have not happened', () => {
+test('W6: SWAPDB, MOVE and FLUSHDB are undone if the primary cannot commit them', () => {
   const { shard, client } = filled(92);
   const first = shard.ready();
   const answered = client.replies.length;

@@ -1,6 +1,7 @@
 /**
- * What goes wrong: a weighted table. A fault looks for something to do in the shard as it is now and says whether it
- * did; what it breaks for a while it mends itself, all the rest is mended at the end of the run.
+ * The weighted table of single faults that the simulator injects. Each fault looks for a target in the shard's current
+ * state and returns whether it did anything. A temporary fault heals itself; all others are healed at the end of the
+ * run.
  */
 import type { Moments } from './moments.ts';
 import type { Operator } from './parts/operator.ts';
@@ -8,7 +9,7 @@ import type { SimMember } from './parts/member.ts';
 import type { SimShard } from './parts/shard.ts';
 import type { World } from './parts/world.ts';
 
-/** What faults have in their hands. */
+/** The parts of a run that faults can use. */
 export interface Scene {
   readonly shard: SimShard;
   readonly world: World;
@@ -17,26 +18,26 @@ export interface Scene {
   readonly electionMs: number;
   readonly syncMs: readonly [number, number];
   readonly wallJumps: boolean;
-  /** Clients are quiet for so long. */
+  /** Pauses all clients for `durationMs`. */
   lull(durationMs: number): void;
-  /** False once faults are over: what was planned for later is not done any more. */
+  /** False after the fault phase has ended. Scheduled fault actions are then skipped. */
   active: boolean;
-  /** Counts deeds by their name. */
+  /** Counts an injected fault by name. */
   did(name: string): void;
 }
 
 export interface Fault {
   readonly name: string;
   readonly weight: number;
-  /** For how many election timeouts it is mostly left to take its course. */
+  /** The number of election timeouts for which the fault usually runs without another fault. */
   readonly calm?: number;
-  /** True when it did something. */
+  /** Injects the fault. Returns false if it found no target. */
   readonly run: (scene: Scene) => boolean;
 }
 
-// Who
+// Choosing targets.
 
-/** All that run. */
+/** Returns the members that are running and not paused. */
 export function running({ shard, world }: Scene): SimMember[] {
   return shard.members.filter(
     ({ member, pausedUntilMs }) => member !== null && pausedUntilMs <= world.nowMs,
@@ -47,7 +48,7 @@ export function pick<T>({ world }: Scene, from: readonly T[]): T | null {
   return from.length === 0 ? null : from[world.random.below(from.length)];
 }
 
-/** The leader of the newest term. */
+/** Returns the running leader with the highest term. */
 export function leaderOf(scene: Scene): SimMember | null {
   let newest: SimMember | null = null;
   for (const place of running(scene)) {
@@ -58,15 +59,15 @@ export function leaderOf(scene: Scene): SimMember | null {
   return newest;
 }
 
-/** Often the leader, else anyone. */
+/** Chooses a target: often the leader, otherwise any running member. */
 export function victim(scene: Scene): SimMember | null {
   const leader = scene.world.random.chance(0.4) ? leaderOf(scene) : null;
   return leader ?? pick(scene, running(scene));
 }
 
-// What
+// Fault actions.
 
-/** Crashes it; it starts again after a while, if its disk lets it. */
+/** Crashes a member and restarts it after `downMs`, if its disk allows that. */
 export function crash(scene: Scene, place: SimMember, downMs: number, power: boolean): void {
   const { shard, world } = scene;
   if (place.member === null) return;
@@ -74,12 +75,12 @@ export function crash(scene: Scene, place: SimMember, downMs: number, power: boo
   world.after(downMs, () => startAgain(scene.shard, place));
 }
 
-/** Starts it if it is down and may start. */
+/** Starts a member if it is down and neither lost nor retired. */
 export function startAgain(shard: SimShard, place: SimMember): void {
   if (place.member === null && !place.lost && !place.retired) shard.start(place);
 }
 
-/** Does `run` after a while, unless faults are over by then. */
+/** Calls `run` after `delayMs`, unless the fault phase has ended by then. */
 export function later(scene: Scene, delayMs: number, run: () => void): void {
   scene.world.after(delayMs, () => {
     if (scene.active) run();
@@ -105,17 +106,17 @@ export function split(scene: Scene, side: ReadonlySet<SimMember>): void {
   }
 }
 
-/** Mends the network after a while. */
+/** Heals the network after `delayMs`. */
 export function healLater(scene: Scene, delayMs: number): void {
   later(scene, delayMs, () => scene.shard.network.heal());
 }
 
-/** The same after `low` to `high` election timeouts. */
+/** Heals the network after `low` to `high` election timeouts. */
 function healBetween(scene: Scene, low: number, high: number): void {
   healLater(scene, scene.world.between(low, high) * scene.electionMs);
 }
 
-/** What is done to a {@link victim}; false when there is nothing to do. */
+/** Builds a fault that targets a {@link victim}. It returns false if there is nothing to do. */
 function toVictim(strike: (scene: Scene, place: SimMember) => boolean | void): Fault['run'] {
   return (scene) => {
     const place = victim(scene);
@@ -123,7 +124,7 @@ function toVictim(strike: (scene: Scene, place: SimMember) => boolean | void): F
   };
 }
 
-/** What is done to the {@link leaderOf}; false when there is nothing to do. */
+/** Builds a fault that targets the leader ({@link leaderOf}). It returns false if there is nothing to do. */
 export function toLeader(
   strike: (scene: Scene, leader: SimMember) => boolean | void,
 ): Fault['run'] {
@@ -133,7 +134,7 @@ export function toLeader(
   };
 }
 
-/** What is done to a link of a {@link victim}, in one direction. */
+/** Builds a fault that targets one direction of a link of a {@link victim}. */
 function toLink(strike: (scene: Scene, from: SimMember, to: SimMember) => void): Fault['run'] {
   return toVictim((scene, place) => {
     const other = pick(scene, others(scene, place));
@@ -144,12 +145,12 @@ function toLink(strike: (scene: Scene, from: SimMember, to: SimMember) => void):
   });
 }
 
-/** A time around the election timeout: shorter than it as often as longer. */
+/** Returns a random duration near the election timeout. It may be shorter or longer. */
 export function aroundTimeout({ world, electionMs }: Scene): number {
   return electionMs * world.between(0.3, 2.5);
 }
 
-/** The disk is gone; the operator will replace the member. False when that would be one too many. */
+/** Destroys a member's disk, so that the operator replaces the member. Returns false if that could cost a majority. */
 export function lose(scene: Scene, place: SimMember): boolean {
   if (!scene.operator.mayLose(place)) return false;
   place.lost = true;
@@ -197,12 +198,12 @@ const PROCESS_FAULTS: readonly Fault[] = [
     weight: 4,
     run: toVictim((scene, place) => {
       if (place.clockInDoubt) return false;
-      // with a lease for reads nothing is promised on such a machine
+      // Lease-based reads guarantee nothing if the wall clock stops too.
       const wallStands = scene.shard.options.reads === 'log' && scene.world.random.chance(0.7);
       const pauseMs = scene.world.between(0.02, 3) * scene.electionMs;
       scene.shard.suspend(place, pauseMs, wallStands);
       if (!wallStands) return true;
-      // else what the others have sent meanwhile tells it when it wakes
+      // Otherwise the messages that queued up would reveal the suspension when the member resumes.
       isolate(scene, place);
       healLater(scene, pauseMs + scene.world.between(0, 0.5) * scene.electionMs);
       return true;
@@ -309,7 +310,8 @@ const DISK_FAULTS: readonly Fault[] = [
     run: toVictim((scene, place) => {
       place.disk.failing = true;
       const { world } = scene;
-      // the process starts again on the page cache; or the power fails first, and what was there alone is gone
+      // The process restarts with the page cache intact. Or the power fails first, and data that was only in the cache
+      // is lost.
       later(scene, world.between(20, 300), () => {
         if (place.member !== null) place.disk.failing = false;
         else if (world.random.chance(0.3)) place.disk.crash(true);
@@ -332,7 +334,7 @@ const DISK_FAULTS: readonly Fault[] = [
     name: 'full disk',
     weight: 2,
     run: toVictim((scene, place) => {
-      // below the reserve, or nothing left at all
+      // Free space is below the reserve, or zero.
       place.disk.freeBytes = scene.world.random.chance(0.5) ? 1000 : 0;
       later(scene, scene.world.between(50, 800), () => {
         place.disk.freeBytes = place.disk.totalBytes;
@@ -346,10 +348,10 @@ const DISK_FAULTS: readonly Fault[] = [
       const place = victim(scene);
       if (place === null || !scene.operator.mayLose(place)) return false;
       const { base, lastIndex, unmarkedFrom } = place.disk;
-      // what nothing marks yet is the fault below
+      // Damage to an unmarked batch is the next fault in this table.
       const marked = (unmarkedFrom === 0 ? lastIndex : unmarkedFrom - 1) - base.index;
       if (marked <= 0) return false;
-      // it is found at the next start; the disk is not to be counted on any more
+      // The next start detects the damage, so this disk no longer counts toward a majority.
       place.damaged = true;
       place.disk.damage(base.index + 1 + scene.world.random.below(marked));
       crash(scene, place, scene.world.between(2, 100), scene.world.random.chance(0.5));
@@ -399,7 +401,7 @@ const DISK_FAULTS: readonly Fault[] = [
   },
 ];
 
-/** Damages the last batch, which is cut at the next start: soon. */
+/** Damages the last batch and restarts the member, which then truncates that batch. */
 export function cutLast(scene: Scene, place: SimMember): void {
   place.damaged = true;
   place.disk.damage(place.disk.lastIndex);
@@ -407,8 +409,8 @@ export function cutLast(scene: Scene, place: SimMember): void {
 }
 
 /**
- * A last batch that is damaged before anything marks it is cut like a torn write (FORMAT.md, the limit of §6): that is
- * harmless only while a majority without this member has it.
+ * Returns true if the member's last batch may be damaged. A batch that is damaged before it is marked is truncated like
+ * a torn write (FORMAT.md, the limit of §6). That is safe only if a majority without this member has the batch.
  */
 export function mayCut({ shard, operator }: Scene, place: SimMember): boolean {
   const from = place.disk.unmarkedFrom;
@@ -424,7 +426,7 @@ export function mayCut({ shard, operator }: Scene, place: SimMember): boolean {
   });
 }
 
-/** What the operator does at bad times. */
+/** Operator actions at inconvenient times. */
 const OPERATOR_FAULTS: readonly Fault[] = [
   {
     name: 'hand-over',

@@ -1,13 +1,16 @@
-/** Clients of a plain shard at a member that is not the primary, while the primary is lost. */
+/**
+ * Tests standalone-mode clients that are connected to a replica, or to a primary that steps down, when the primary is
+ * lost.
+ */
 import { expect, test } from 'vitest';
 import { SimShard } from './parts/shard.ts';
 
-test('what plain clients ask a replica when the primary is lost waits for the next one', () => {
+test('standalone commands sent to a replica during a failover wait for the new primary', () => {
   const limits = { leaderlessParkMs: 2000 };
   const shard = new SimShard({ seed: 1, clusterMode: false, limits });
   const { world } = shard;
   const primary = shard.ready();
-  // for longer than such commands wait
+  // Run for longer than such commands may wait.
   world.runUntil(world.nowMs + 2500);
   const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
   if (replica === undefined) throw new Error('there is a replica');
@@ -22,7 +25,7 @@ test('what plain clients ask a replica when the primary is lost waits for the ne
   expect(clients.flatMap(({ replies }) => replies)).toEqual(clients.map(() => 'OK'));
 });
 
-test('a plain client whose command blocks is closed when the primary steps down', () => {
+test('a blocked standalone client is disconnected when the primary steps down', () => {
   const shard = new SimShard({ seed: 2, clusterMode: false });
   const { world } = shard;
   const primary = shard.ready();
@@ -42,13 +45,13 @@ test('a plain client whose command blocks is closed when the primary steps down'
   expect(clients.map(({ closedByMember }) => closedByMember)).toEqual([true, false]);
 });
 
-test('a plain client is closed without an answer when there is no primary for long', () => {
+test('a standalone client is disconnected without a reply if there is no primary for too long', () => {
   const shard = new SimShard({ seed: 3, clusterMode: false, limits: { leaderlessParkMs: 2000 } });
   const { world } = shard;
   const primary = shard.ready();
   const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
   if (replica === undefined) throw new Error('there is a replica');
-  // it has read its log
+  // Let the replica finish reading its log.
   world.runUntil(world.nowMs + 500);
   for (const place of shard.members) if (place !== replica) shard.crash(place);
   const waiting = shard.connect(replica);

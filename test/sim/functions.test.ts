@@ -1,4 +1,4 @@
-/** Libraries of functions in a shard: in the log, in snapshots, at every member. */
+/** Tests that function libraries are kept in the log, in snapshots and on every member. */
 import { expect, test } from 'vitest';
 import { ask } from './clients/ask.ts';
 import { SimCluster } from './parts/cluster.ts';
@@ -9,7 +9,7 @@ function library(name: string, value: number): string {
   return `#!lua name=${name}\nredis.register_function{function_name='${name}', flags={'no-writes'}, callback=function() return ${value} end}`;
 }
 
-test('libraries outlive primaries, restarts from snapshots and FLUSHALL', () => {
+test('libraries survive failovers, restarts from snapshots and FLUSHALL', () => {
   const shard = new SimShard({ seed: 81, limits: { snapshotLogBytes: 4096 } });
   const first = shard.ready();
   shard.world.runUntil(shard.world.nowMs + 1000);
@@ -36,7 +36,7 @@ test('libraries outlive primaries, restarts from snapshots and FLUSHALL', () => 
   expect(ask(shard, other, 'FCALL', 'two', '0')).toBe(3);
 });
 
-test('W6: a library that a primary could not commit is gone there, and its function with it', () => {
+test('W6: loading a library is undone if the primary cannot commit it', () => {
   const shard = new SimShard({ seed: 82 });
   const first = shard.ready();
   shard.world.runUntil(shard.world.nowMs + 1000);
@@ -60,7 +60,7 @@ test('W6: a library that a primary could not commit is gone there, and its funct
   expect(first.digest()).toEqual(next.digest());
 });
 
-test('a shard that never had a slot gets the functions with its first', () => {
+test('a shard that never had a slot receives the functions with its first slot', () => {
   const cluster = new SimCluster([[[0, 16383]], []], { seed: 83 });
   cluster.ready();
   const [source, target] = cluster.shards;

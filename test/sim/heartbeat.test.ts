@@ -1,4 +1,7 @@
-/** The pulse on simulated shards: whose command thread is busy stays what it is, and no two hold a lease at once. */
+/**
+ * Tests the heartbeat thread on simulated shards. A member keeps its role while its command thread is busy, and no two
+ * members hold a lease at once.
+ */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { pass } from './clients/ask.ts';
@@ -8,7 +11,7 @@ import { SimShard } from './parts/shard.ts';
 
 const KINDS = ['data', 'data', 'data'] as const;
 const MAX_STALL_MS = 1000;
-/** Clocks that drift further apart than that in a stall would be taken for one that jumped. */
+/** With more clock drift, a stall would be mistaken for a clock jump. */
 const BUSY = { kinds: KINDS, maxStallMs: MAX_STALL_MS, drift: 0.001 };
 
 function followers(shard: SimShard, leader: SimMember): SimMember[] {
@@ -32,7 +35,7 @@ test('a primary that is busy for up to maxStallMs stays primary, and answers aft
   expect(shard.primary?.id).toBe(primary.id);
 });
 
-test('a write that the disk finished while its primary was busy costs nobody the primary', () => {
+test('a disk write that completes while the primary is busy does not cause a failover', () => {
   const limits = { ...LIMITS, diskStallMs: MAX_STALL_MS / 2 };
   const shard = new SimShard({ seed: 9, ...BUSY, limits });
   const primary = shard.ready();
@@ -41,28 +44,28 @@ test('a write that the disk finished while its primary was busy costs nobody the
   primary.disk.syncMs = [20, 30];
   for (let round = 1; round <= 10; round++) {
     client.command('INCR', 'k');
-    // the others have it on disk by now, the primary has not
+    // By now the other members have synced the write, but the primary has not.
     pass(shard, 15);
     expect(client.replies.at(-1)).toBe(round);
     shard.stall(primary, MAX_STALL_MS);
     pass(shard, MAX_STALL_MS + 100);
   }
   expect(primary.member?.raft.term).toBe(term);
-  // a disk that is stuck still does
+  // A stuck disk still causes a failover.
   primary.disk.stuck = true;
   client.command('INCR', 'k');
   pass(shard, 2 * MAX_STALL_MS);
   expect(shard.primary?.id).not.toBe(primary.id);
 });
 
-test('on a machine without processors to spare a turn of more than maxStallMs costs nobody the primary', () => {
+test('an iteration that exceeds maxStallMs because of CPU starvation does not cause a failover', () => {
   const shard = new SimShard({ seed: 8, ...BUSY });
   const primary = shard.ready();
   const term = primary.member?.raft.term;
   const client = shard.connect(primary);
   for (let round = 1; round <= 5; round++) {
     client.command('INCR', 'k');
-    // the followers apply it in long turns as well
+    // The followers also apply the write in long iterations.
     for (const place of [primary, ...followers(shard, primary)]) {
       shard.stall(place, 3 * MAX_STALL_MS);
       shard.pulses?.starve(place.id, 2.5 * MAX_STALL_MS);
@@ -73,7 +76,7 @@ test('on a machine without processors to spare a turn of more than maxStallMs co
   expect(primary.member?.raft.term).toBe(term);
 });
 
-test('what waited for a busy primary is answered in the first turn after it', () => {
+test('a command that waited for a busy primary is answered in the first iteration after the stall', () => {
   const shard = new SimShard({ seed: 5, ...BUSY });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -83,16 +86,16 @@ test('what waited for a busy primary is answered in the first turn after it', ()
   expect(client.replies).toEqual([null]);
 });
 
-test('R6: a vote request that waited for a busy follower meets what its pulse has promised', () => {
+test('R6: a busy follower honors the promise of its heartbeat thread when it handles a queued vote request', () => {
   const shard = new SimShard({ seed: 6, ...BUSY });
   const primary = shard.ready();
   const [busy, candidate] = followers(shard, primary);
-  // so that all have said of whom they hear
+  // Let every member report its current leader.
   pass(shard, 50);
   separate(shard, primary, candidate);
   hasten(shard);
   for (let round = 0; round < 5; round++) {
-    // so that no heartbeat of the core waits as well
+    // Stall the primary too, so that no Raft core heartbeat is queued with the request.
     shard.stall(primary, MAX_STALL_MS - 50);
     shard.stall(busy, MAX_STALL_MS - 100);
     for (let ms = 0; ms < MAX_STALL_MS; ms++) {
@@ -103,7 +106,7 @@ test('R6: a vote request that waited for a busy follower meets what its pulse ha
   expect(candidate.member?.raft.role).not.toBe('follower');
 });
 
-test('without a pulse it would not', () => {
+test('without a heartbeat thread, a primary that is busy for maxStallMs is replaced', () => {
   const shard = new SimShard({ seed: 1, kinds: KINDS });
   const primary = shard.ready();
   shard.stall(primary, MAX_STALL_MS);
@@ -111,7 +114,7 @@ test('without a pulse it would not', () => {
   expect(shard.primary?.id).not.toBe(primary.id);
 });
 
-test('a primary that is busy for longer is replaced, and what it answers then is no value of old', () => {
+test('a primary that is busy for longer than maxStallMs is replaced, and returns no stale value', () => {
   const shard = new SimShard({ seed: 2, ...BUSY });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -130,7 +133,7 @@ test('a primary that is busy for longer is replaced, and what it answers then is
   expect(client.closedByMember).toBe(true);
 });
 
-test('followers that are busy keep a primary in its lease', () => {
+test("busy followers keep renewing the primary's lease", () => {
   const shard = new SimShard({ seed: 3, ...BUSY });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -143,7 +146,7 @@ test('followers that are busy keep a primary in its lease', () => {
   expect(client.replies).toEqual(['OK', 'v']);
 });
 
-test('a pulse does not keep up a primary whose peer links are cut', () => {
+test('the heartbeat thread does not keep a primary whose peer links are cut', () => {
   const shard = new SimShard({ seed: 4, ...BUSY });
   const primary = shard.ready();
   shard.network.isolate(
@@ -155,7 +158,7 @@ test('a pulse does not keep up a primary whose peer links are cut', () => {
   expect(followers(shard, primary).some(({ member }) => member?.state === 'primary')).toBe(true);
 });
 
-/** From now on an election is over before the next tick. */
+/** Speeds up links and disks, so that an election completes before the next tick. */
 function hasten(shard: SimShard): void {
   shard.network.delayMs = [0.01, 0.02];
   for (const { disk } of shard.members) disk.syncMs = [0.01, 0.02];
@@ -168,7 +171,7 @@ function separate(shard: SimShard, a: SimMember, b: SimMember): void {
   }
 }
 
-/** Whoever would answer if it looked at its lease now, be it busy or not. */
+/** Returns the members, busy or not, whose lease check would pass now. */
 function leaseholders(shard: SimShard): string[] {
   return shard.members
     .filter(({ member }) => member?.raft.role === 'leader' && member.leaseHolds())
@@ -177,7 +180,7 @@ function leaseholders(shard: SimShard): string[] {
 
 const SEEDS = 25;
 
-test(`R6: no two hold a lease at once under stalls, cuts, crashes and hand-overs (${SEEDS} seeds)`, () => {
+test(`R6: no two members hold a lease at once under stalls, partitions, crashes and switchovers (${SEEDS} seeds)`, () => {
   let changes = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const shard = new SimShard({ seed, kinds: KINDS, maxStallMs: 500 });
@@ -198,11 +201,11 @@ test(`R6: no two hold a lease at once under stalls, cuts, crashes and hand-overs
     expect(done, `seed ${seed}: a primary comes back`).toBe(true);
     changes += shard.primary?.member?.raft.term ?? 0;
   }
-  // else nothing was tried
+  // Without enough elections, the test would prove nothing.
   expect(changes).toBeGreaterThan(5 * SEEDS);
 });
 
-/** One more thing that goes wrong, or right again. */
+/** Injects or heals one random fault. */
 function disturb(shard: SimShard, chance: Prng): void {
   const place = shard.members[chance.below(shard.members.length)];
   const all = shard.members.map(({ id }) => id);

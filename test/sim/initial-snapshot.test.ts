@@ -1,4 +1,4 @@
-/** A shard that begins with the content of a backup: what every first voter holds before there is a log. */
+/** Tests a shard that starts from an initial snapshot, which every first voter holds before the log exists. */
 import { expect, test } from 'vitest';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
@@ -9,7 +9,10 @@ import { SimShard } from './parts/shard.ts';
 
 const KEYS = 500;
 
-/** What a courier brings: keys alone, right after entry 1 of a log that there never was. */
+/**
+ * Returns an initial snapshot as a backup job creates it: only keys, positioned after entry 1 of a log that never
+ * existed.
+ */
 function seedFor(voters: readonly string[]): Uint8Array {
   const { keyspace, set } = withKeys();
   set('last', 'of the backup');
@@ -38,11 +41,11 @@ function expectContent(shard: SimShard): SimConnection {
 }
 
 test.each([1, 2, 3])(
-  'whoever falls, and when, the shard has all of it and what was written since (%i)',
+  'the initial snapshot and later writes survive random crashes (%i)',
   (seed) => {
     const shard = new SimShard({ seed: 300 + seed, begin: seedFor });
     const { world } = shard;
-    // before anybody leads, while one does, and in pairs
+    // Crash members before the first election, under a leader, and several at once.
     for (let round = 0; round < 6; round++) {
       world.runUntil(world.nowMs + world.between(0, 400));
       const fallen = shard.members.filter(() => world.random.chance(0.5));
@@ -59,7 +62,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a member that lost its disk gets what the shard began with as a snapshot', () => {
+test('the replacement for a lost disk receives the initial snapshot', () => {
   const shard = new SimShard({ seed: 307, begin: seedFor });
   const primary = shard.ready();
   expectContent(shard);

@@ -1,7 +1,7 @@
 /**
- * `npm run sim -- --seeds N [--seed FIRST] [--jobs K] [--moves] [--trace] [--messages]`: runs seeds of the simulator,
- * prints what it did, and ends with status 1 when one failed. With `--trace` one seed is run again and told event by
- * event; with `--moves` there are several shards, between which slots move.
+ * `npm run sim -- --seeds N [--seed FIRST] [--jobs K] [--moves] [--trace] [--messages]`: runs simulator seeds, prints a
+ * summary, and exits with status 1 if a seed failed. `--trace` prints every event of a seed. `--moves` simulates slot
+ * migrations between several shards.
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -25,7 +25,8 @@ const { values } = parseArgs({
 
 const [seeds, first, jobs] = [values.seeds, values.seed, values.jobs].map(Number);
 for (const number of [seeds, first, jobs]) {
-  if (!Number.isInteger(number) || number < 0) throw new Error('seeds, seed and jobs are numbers');
+  if (!Number.isInteger(number) || number < 0)
+    throw new Error('--seeds, --seed and --jobs must be non-negative integers');
 }
 
 if (values.trace || values.messages) trace();

@@ -1,4 +1,4 @@
-/** Members that lose their disk and come back as new ones, by the steps that operator and local mode take. */
+/** Tests the replacement of members that lost their disk, with the steps that the operator and local mode use. */
 import { expect, test } from 'vitest';
 import type { SetAsideRequest } from '#node/admin/handler.ts';
 import { MemberAdmin, type NodeFacts } from '#node/admin/member-admin.ts';
@@ -14,14 +14,14 @@ import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** A member with an empty disk comes up, whom the membership does not name yet. */
+/** Starts a member with an empty disk that is not in the membership yet. */
 function join(shard: SimShard, kind: 'data' | 'log'): SimMember {
   const place = shard.add(kind);
   shard.start(place);
   return place;
 }
 
-/** What the members say, of those who sit at the names of the shard now. */
+/** Returns the status of the member that currently has each member name of the shard. */
 function look(seats: readonly SimMember[]): Seat[] {
   return seats.map(({ member, id, clock }, at): Seat => {
     const name = `s-${at + 1}`;
@@ -45,7 +45,7 @@ function look(seats: readonly SimMember[]): Seat[] {
   });
 }
 
-/** Replaces disks until every seat votes; returns the changes that were made. */
+/** Applies membership steps until every current member is a voter. Returns the changes that were made. */
 function settle(shard: SimShard, seats: readonly SimMember[], names: readonly string[]): string[] {
   const record = { voters: names.map((memberId, at) => ({ name: `s-${at + 1}`, memberId })) };
   const made: string[] = [];
@@ -76,7 +76,7 @@ async function turn(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-test('the only data disk of a shard is lost: a log member leads, lets the new one in and hands over', async () => {
+test('if the only data disk is lost, a log member leads, adds the replacement and transfers leadership to it', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const shard = new SimShard({ seed, kinds: ['data', 'log', 'log'] });
     const names = shard.members.map(({ id }) => id);
@@ -91,7 +91,7 @@ test('the only data disk of a shard is lost: a log member leads, lets the new on
     const primary = shard.ready();
     expect(primary.id, `seed ${seed}`).toBe(newcomer.id);
     const states = shard.members.slice(1, 3).flatMap(({ events }) => events);
-    // a log member has led, and served nobody
+    // A log member was the leader, but served no client.
     expect(states.filter((event) => / (primary|pending) in /.test(event))).toEqual([]);
     const again = shard.connect(primary);
     for (let i = 0; i < 20; i++) expect(ask(shard, again, 'GET', `k${i}`)).toBe(`${i}`);
@@ -103,7 +103,7 @@ test('the only data disk of a shard is lost: a log member leads, lets the new on
   }
 });
 
-test('a replica loses its disk under load: nothing that was acknowledged is lost, nobody else is', async () => {
+test("replacing a replica's disk under load loses no acknowledged write and changes no other member", async () => {
   for (let seed = 100; seed < 120; seed++) {
     const shard = new SimShard({ seed, kinds: ['data', 'data', 'data'] });
     const names = shard.members.map(({ id }) => id);
@@ -131,7 +131,7 @@ test('a replica loses its disk under load: nothing that was acknowledged is lost
     shard.world.runUntil(shard.world.nowMs + 500);
     expect(shard.divergence()).toEqual([]);
     expect(newcomer.member?.raft.membership.voters).toContain(newcomer.id);
-    // it has all of it: the others go, one of two old ones comes back
+    // The new member has all data: crash the others, and restart only one of them.
     for (const place of seats) if (place !== newcomer) shard.crash(place);
     const [other] = seats.filter((place) => place !== newcomer && place !== primary);
     shard.start(other);
@@ -143,7 +143,7 @@ test('a replica loses its disk under load: nothing that was acknowledged is lost
   }
 });
 
-test('who joined stands for nobody before a config names it a voter, also after a restart', () => {
+test('a joining member starts no election before a config makes it a voter, even after a restart', () => {
   const shard = new SimShard({ seed: 7 });
   shard.ready();
   const newcomer = join(shard, 'data');
@@ -159,7 +159,7 @@ test('who joined stands for nobody before a config names it a voter, also after 
   expect(newcomer.member?.raft).toMatchObject({ role: 'follower', term: 0 });
 });
 
-test('a learner does not call itself caught up; the voter that it becomes does', async () => {
+test('a joining member reports that it has caught up only after its promotion to voter', async () => {
   const shard = new SimShard({ seed: 8 });
   const primary = shard.ready();
   const leader = primary.member as Member;
@@ -178,7 +178,7 @@ test('a learner does not call itself caught up; the voter that it becomes does',
   expect(newcomer.member?.caughtUpOnce).toBe(true);
 });
 
-test('a change that is planned from another term or config is refused, by a follower too', async () => {
+test('a change is refused if it was planned for another term or config, or is sent to a follower', async () => {
   const shard = new SimShard({ seed: 9 });
   const primary = shard.ready();
   const member = primary.member as Member;
@@ -197,7 +197,7 @@ test('a change that is planned from another term or config is refused, by a foll
   ]);
 });
 
-test('a change whose leader falls before it is committed is answered as unknown', async () => {
+test('a change returns Unknown if the leader steps down before committing it', async () => {
   const shard = new SimShard({ seed: 11 });
   const primary = shard.ready();
   const member = primary.member as Member;
@@ -212,7 +212,7 @@ test('a change whose leader falls before it is committed is answered as unknown'
   expect(await answer).toEqual({ refused: 'Unknown' });
 });
 
-test('what is known of a newcomer: a learner is called one, a log member is never handed over to', async () => {
+test('the directory lists a new member as a learner, and as a log member that cannot be a switchover target', async () => {
   const shard = new SimShard({ seed: 14 });
   const primary = shard.ready();
   const leader = primary.member as Member;
@@ -243,7 +243,7 @@ test('what is known of a newcomer: a learner is called one, a log member is neve
   expect([...directory.logMembers]).toEqual([shard.members[2].id, newcomer.id]);
 });
 
-test('clients are told where they find a member, members go on finding it where they do', () => {
+test("changing a member's client host does not change its peer host", () => {
   const shard = new SimShard({ seed: 15 });
   const { id, member } = shard.ready();
   const directory = new Directory({
@@ -265,7 +265,7 @@ test('clients are told where they find a member, members go on finding it where 
   expect(hosts()).toEqual(['pod.nodes', 'pod.nodes']);
 });
 
-/** The admin API over a simulated member; what was set aside is in `gone`. */
+/** Returns the admin API of a simulated member. `gone` collects the memberIds whose data was archived. */
 function adminOf(place: SimMember): { admin: MemberAdmin; gone: string[] } {
   const gone: string[] = [];
   const facts: NodeFacts = {
@@ -299,7 +299,7 @@ function adminOf(place: SimMember): { admin: MemberAdmin; gone: string[] } {
   return { admin: new MemberAdmin(facts), gone };
 }
 
-test('a member gives its memberId up only for a newer config, and never while it leads', async () => {
+test('a member gives up its memberId only for a newer config, and never while it is the leader', async () => {
   const shard = new SimShard({ seed: 12, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const follower = shard.members.find((place) => place !== primary) as SimMember;
@@ -325,20 +325,20 @@ test('a member gives its memberId up only for a newer config, and never while it
   expect(admin.status().followers).toEqual([]);
 });
 
-test('a config that was cut off elsewhere does not keep a member from starting anew', async () => {
+test('a config entry that the other members discarded does not prevent a member from archiving its data', async () => {
   const shard = new SimShard({ seed: 13, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const everybody = shard.members.map(({ id }) => id);
   const newcomer = join(shard, 'data');
   const rest = shard.members.filter((place) => place !== primary && place !== newcomer);
-  // the change reaches the newcomer alone
+  // The change reaches only the new member.
   for (const place of rest) shard.network.isolate(place.id, [primary.id, newcomer.id]);
   const { raft } = primary.member as Member;
   const change = { kind: 'add-learner', id: newcomer.id } as const;
   void (primary.member as Member).changeMembership(change, raft.configIndex, raft.term);
   shard.world.runUntil(shard.world.nowMs + 100);
   expect(newcomer.member?.raft.membership.learners).toEqual([newcomer.id]);
-  // the leader that wrote it may still commit it: what that one did not name before says nothing
+  // The leader that wrote the change may still commit it, so an older config of that term proves nothing.
   const early = {
     configIndex: 0,
     term: raft.term,

@@ -1,4 +1,7 @@
-/** Planted bugs of slots that move, each against a sentence that forbids it; `migration/run.ts` must catch them. */
+/**
+ * Mutants (planted bugs) for slot migration. Each breaks one rule of the protocol, and `migration/run.ts` must catch
+ * it.
+ */
 import type { Mutant } from './mutants.ts';
 
 const DEPARTURE = 'src/node/migration/slot-export.ts';
@@ -90,7 +93,7 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
   {
     name: 'moves: two moves of one slot leave at a time',
     moves: true,
-    // a goal for another shard begins its move beside the one under way, and the log takes both
+    // A goal for another shard starts a second migration beside the running one, and the log accepts both.
     patches: [
       { file: LEDGER, find: ' || this.#isLeaving(first, last)', replace: '' },
       {

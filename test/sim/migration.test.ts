@@ -1,4 +1,4 @@
-/** Slots that move between simulated shards while clients write, and through faults at any moment of it. */
+/** Tests slot migration between simulated shards while clients write, with faults at any stage. */
 import { expect, test } from 'vitest';
 import { slotOfKey } from '#base/slot.ts';
 import { utf8 } from '#base/bytes.ts';
@@ -18,7 +18,7 @@ function slotOf(key: string): number {
   return slotOfKey(bytes, 0, bytes.length);
 }
 
-test('a range of slots moves with its keys, and clients are sent on', () => {
+test('a slot range migrates with its keys, and clients are redirected', () => {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
   const [source, target] = cluster.shards;
@@ -38,7 +38,7 @@ test('a range of slots moves with its keys, and clients are sent on', () => {
   expect(cluster.shards.flatMap((shard) => shard.divergence())).toEqual([]);
 });
 
-test('a FLUSHALL at the target stands in the log where it was executed, whenever the slots come', () => {
+test('a FLUSHALL on the target is logged in execution order, whenever the slots arrive', () => {
   for (let delayMs = 0; delayMs < 40; delayMs += 2) {
     const cluster = new SimCluster(HALVES, { seed: 1, durability: 'async' });
     cluster.ready();
@@ -61,7 +61,7 @@ test('a FLUSHALL at the target stands in the log where it was executed, whenever
   }
 });
 
-test('a shard gives up keys whose source is gone for long, and makes snapshots again', () => {
+test('a target discards staged keys if the source is down for long, and resumes snapshots', () => {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
   const [source, target] = cluster.shards;
@@ -91,7 +91,10 @@ test('a shard gives up keys whose source is gone for long, and makes snapshots a
   for (const key of keys) expect(client.ask('STRLEN', key)).toBe(100_000);
 });
 
-/** A string of 4 MB that is about to move; what is said of it, with `!` while writes are held back. */
+/**
+ * Prepares the migration of a 4 MB string. `move` returns the types of the digest and prepare frames, with `!` if
+ * writes were held at the time.
+ */
 function largeMove() {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
@@ -123,20 +126,20 @@ test('a large value is digested at both ends before writes are held back', () =>
   expect(move()).toEqual(['digested', 'prepare!']);
 });
 
-test('a large value that has changed since is digested again, in steps as well', () => {
+test('a large value that changes after it was digested is digested again, also incrementally', () => {
   const { client, moments, move } = largeMove();
   moments.arm('digest', () => client.send(['SETRANGE', 'k', '0', 'y'], () => {}));
   expect(move()).toContain('digested!');
   expect(client.ask('GETRANGE', 'k', '0', '0')).toBe('y');
 });
 
-test('a large value moves to a shard whose version does not digest ahead', () => {
+test('a large value migrates to a shard whose version does not digest in advance', () => {
   const { moments, move } = largeMove();
   moments.lose('digest');
   expect(move()).toEqual(['prepare!']);
 });
 
-test('slots go to and fro while clients count, and no count is lost', () => {
+test('slots migrate back and forth while clients increment counters, and no increment is lost', () => {
   const cluster = new SimCluster(HALVES, { seed: 2 });
   cluster.ready();
   const crew = new Crew(cluster);
@@ -152,7 +155,7 @@ test('slots go to and fro while clients count, and no count is lost', () => {
   expect(crew.acknowledged).toBeGreaterThan(500);
 });
 
-test('a primary that was replaced does not say that a move is over of which it never heard', () => {
+test('a deposed primary does not confirm the end of a migration that it never saw', () => {
   const cluster = new SimCluster(HALVES, { seed: 1 });
   cluster.ready();
   tellTheWrongOne(cluster, new MovingMoments(cluster));
@@ -174,6 +177,6 @@ test.each([
   [186, 'a member that has just started sends nobody back who was sent to it'],
   [302, 'what is lost of the keys is sent again, also while clients write more'],
   [2046, 'a key that has moved away is in no later snapshot, though it comes due meanwhile'],
-])('through faults at any moment, seed %i: %s', (seed) => {
+])('migration under random faults, seed %i: %s', (seed) => {
   expect(moveThroughFaults(seed)).toEqual([]);
 });

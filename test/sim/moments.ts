@@ -1,6 +1,6 @@
 /**
- * Nasty moments: something goes wrong just when a certain message leaves, or a member begins to serve. Faults arm
- * them; the next time that the moment comes the deed is done, once.
+ * Triggers a fault exactly when a given Raft message is sent, or when a member starts to serve. A fault arms a trigger,
+ * and its action runs once, at the next matching event.
  */
 import { ENTRY_CONFIG } from '#node/raft/entry.ts';
 import type { Message } from '#node/raft/message.ts';
@@ -8,17 +8,17 @@ import type { SimMember } from './parts/member.ts';
 import type { SimShard } from './parts/shard.ts';
 
 export const MOMENTS = [
-  /** A hand-over comes to its point. */
+  /** A leadership transfer reaches its final step. */
   'timeout-now',
-  /** Somebody would stand; a vote is asked for, and given. */
+  /** A pre-vote or vote is requested or granted. */
   'pre-vote',
   'pre-vote-granted',
   'vote',
   'vote-granted',
-  /** Entries are sent, entries are acknowledged. */
+  /** Entries are sent or acknowledged. */
   'append',
   'append-accepted',
-  /** A change of the membership is sent. */
+  /** A membership change is sent. */
   'config',
   /** A member begins to serve. */
   'primary',
@@ -26,7 +26,7 @@ export const MOMENTS = [
 
 export type Moment = (typeof MOMENTS)[number];
 
-/** @param from who sent the message, or began to serve; `to`: who is to get it, or null. */
+/** The action of a trigger. `from` sent the message or started to serve; `to` is the recipient, or null. */
 type Deed = (from: SimMember, to: SimMember | null) => void;
 
 interface Armed {
@@ -43,7 +43,7 @@ export class Moments {
     this.#shard = shard;
   }
 
-  /** Does `deed` when `moment` comes for the next time, if it does so soon. */
+  /** Calls `deed` the next time that `moment` occurs, if that happens soon. */
   arm(moment: Moment, deed: Deed): void {
     this.#armed.push({ moment, untilMs: this.#shard.world.nowMs + 1500, deed });
   }
@@ -52,7 +52,7 @@ export class Moments {
     this.#armed = [];
   }
 
-  /** `message` leaves `from`. */
+  /** Called when `from` sends `message`. */
   sent(from: SimMember, message: Message): void {
     if (this.#armed.length === 0) return;
     const moment = momentOf(message);
@@ -65,12 +65,12 @@ export class Moments {
     }
   }
 
-  /** `moment` has come. */
+  /** Fires the first trigger that is armed for `moment`. */
   came(moment: Moment, from: SimMember, to: SimMember | null): void {
     const at = this.#armed.findIndex((armed) => armed.moment === moment);
     if (at < 0) return;
     const [{ untilMs, deed }] = this.#armed.splice(at, 1);
-    // not now: the member is in the middle of something
+    // Defer the action, because the member is still running.
     if (untilMs >= this.#shard.world.nowMs) this.#shard.world.after(0, () => deed(from, to));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `npm run sim:mutants -- [--only TEXT] [--seed FIRST] [--jobs K]`: plants each bug and runs seeds until it is caught.
- * Prints a table, and ends with status 1 when one was not.
+ * `npm run sim:mutants -- [--only TEXT] [--seed FIRST] [--jobs K]`: plants each mutant and runs seeds until one catches
+ * it. Prints a table, and exits with status 1 if a mutant was not caught.
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';

@@ -1,4 +1,4 @@
-/** That the simulator notices planted bugs; `npm run sim:mutants` plants all of them. */
+/** Tests that the simulator catches a few mutants (planted bugs). `npm run sim:mutants` runs all of them. */
 import { expect, test } from 'vitest';
 import { catchMutant } from './catch.ts';
 import { MUTANTS } from './mutants.ts';
@@ -11,7 +11,7 @@ test('every mutant still finds the text that it changes', () => {
   }
 });
 
-test('a mutant whose text is gone fails loudly', () => {
+test('a mutant whose text no longer matches throws an error', () => {
   const [mutant] = MUTANTS;
   expect(() => substitute(mutant, 'x.ts', 'nothing like it', 'some text', '')).toThrow('0 places');
 });

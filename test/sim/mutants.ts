@@ -1,25 +1,25 @@
 /**
- * Planted bugs: each a change of source text that the simulator must catch within {@link MOST_SEEDS} seeds. A text that
- * is not found any more fails loudly: then the mutant is to be written anew for the code as it is.
+ * Mutants (planted bugs): source text changes that the simulator must catch within {@link MOST_SEEDS} seeds. A patch
+ * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
 import { MOVING_MUTANTS } from './migration-mutants.ts';
 
 export interface Patch {
-  /** From the root of the repository. */
+  /** The path from the repository root. */
   readonly file: string;
-  /** Stands in the file exactly once. */
+  /** Must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
 }
 
 export interface Mutant {
   readonly name: string;
-  /** Only seen where slots move between shards. */
+  /** True if only slot migration runs can catch the mutant. */
   readonly moves?: boolean;
   readonly patches: readonly Patch[];
 }
 
-/** In how many seeds each must be caught. */
+/** The number of seeds within which each mutant must be caught. */
 export const MOST_SEEDS = 300;
 
 export const MUTANTS: readonly Mutant[] = [

@@ -1,4 +1,4 @@
-/** What simulated members are called, and what others hear of them. */
+/** Creates the memberIds and gossip descriptors of simulated members. */
 import type { MemberDescriptor } from '#node/cluster/descriptor.ts';
 import type { SimMember } from './parts/member.ts';
 
@@ -8,7 +8,7 @@ export function newId(number: number): string {
   return digits.repeat(16 / digits.length);
 }
 
-/** As gossip has it. */
+/** Returns the member's gossip descriptor. */
 export function describe({ id, name, kind }: SimMember): MemberDescriptor {
   return {
     memberId: id,

@@ -1,19 +1,19 @@
-/** Who watches a simulated shard from outside: checks, trace and clients hear of what happens by this. */
+/** The callbacks through which a simulated shard reports events to the checks, the trace and the clients. */
 import type { Member } from '#node/shard/member.ts';
 import type { ServingState } from '#node/shard/options.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 
 export interface Observer {
-  /** A member was made on what its disk holds; nothing has run yet. */
+  /** Called after a member was created from its disk, before it runs. */
   started(place: SimMember): void;
-  /** Something ran on the member. */
+  /** Called after any code ran on the member. */
   looked(place: SimMember, member: Member): void;
   stateChanged(place: SimMember, state: ServingState, term: number): void;
   connected(place: SimMember, connection: SimConnection): void;
-  /** The member found that its keyspace is not what the primary's was at entry `index`. */
+  /** Called when the member finds that its keyspace differs from the primary's at entry `index`. */
   differs(place: SimMember, index: number): void;
-  /** Something that people want to read in a trace. */
+  /** Adds an event description to the trace. */
   note(place: SimMember, event: string): void;
 }
 

@@ -1,11 +1,11 @@
-/** A member at rest is woken for what time brings, and for little else. */
+/** Tests that an idle member ticks less often, but still wakes in time for its timers. */
 import { expect, test } from 'vitest';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** Sum of the ways to and fro in the simulated network, and of a turn. */
+/** Covers a round trip in the simulated network and one event-loop iteration. */
 const WAY_MS = 10;
 
 function ticksOf({ member }: SimMember, during: () => void): number {
@@ -20,7 +20,7 @@ function ticksOf({ member }: SimMember, during: () => void): number {
   return count;
 }
 
-test('members at rest tick a tenth as often, and are awake for expiry, deadlines and clients', () => {
+test('idle members tick a tenth as often, and wake for expiry, deadlines and clients', () => {
   const shard = new SimShard({ seed: 1, electionTimeoutMs: 400, maxStallMs: 5000 });
   const pass = (ms: number): void => shard.world.runUntil(shard.world.nowMs + ms);
   const primary = shard.ready();
@@ -45,13 +45,13 @@ test('members at rest tick a tenth as often, and are awake for expiry, deadlines
   expect(client.replies.at(-1)).toBe('OK');
 });
 
-test('a log member that fetches a snapshot does not rest, though nobody writes any more', () => {
+test('a log member keeps the busy tick rate while it fetches a snapshot, even without writes', () => {
   const limits = { snapshotLogBytes: 16 << 20 };
   const timing = { electionTimeoutMs: 400, maxStallMs: 5000 };
   const shard = new SimShard({ seed: 331, kinds: ['data', 'data', 'log'], limits, ...timing });
   const client = shard.connect(shard.ready());
   const files = shard.members[2].disk.snapshots;
-  // 64 pieces: over half a second at the pace of a busy member, over three at that of one at rest
+  // 64 chunks take over half a second at the busy tick rate, and over three seconds at the idle rate.
   for (let i = 0; i < 257; i++) ask(shard, client, 'SET', `k${i}`, 'x'.repeat(64 << 10));
   shard.world.runUntil(shard.world.nowMs + 2500);
   expect(files.files.at(-1)?.sizeBytes).toBeGreaterThan(15 << 20);

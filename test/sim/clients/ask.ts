@@ -1,4 +1,4 @@
-/** How tests do one thing after the other with a shard, in its own time. */
+/** Helpers that let a test advance simulated time and send commands to a shard synchronously. */
 import type { Reply, SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
 
@@ -8,7 +8,7 @@ export function pass({ world }: SimShard, ms: number): void {
   world.runUntil(world.nowMs + ms);
 }
 
-/** The reply to a command; undefined when the member closes the connection instead. */
+/** Sends a command and returns its reply, or undefined if the member closes the connection instead. */
 export function ask(
   { world }: SimShard,
   client: SimConnection,

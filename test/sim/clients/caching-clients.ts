@@ -1,6 +1,6 @@
 /**
- * Clients that cache what they read (CLIENT TRACKING), at any data member, and one that goes on writing the same keys.
- * At the end, with nothing under way, no cache holds an old value.
+ * Simulates client-side caching. Several clients cache their reads (CLIENT TRACKING) from any data member, while
+ * another keeps writing the same keys. At the end, with no message in flight, no cache may hold a stale value.
  */
 import { rule } from '#node/raft/testing/rules.ts';
 import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
@@ -9,28 +9,28 @@ import { SideClients } from './side-clients.ts';
 import { connectTo, type Workload } from './workload.ts';
 
 const CACHERS = 3;
-/** In this time everything that is under way arrives. */
+/** Long enough for all messages in flight to arrive. */
 const SETTLE_MS = 600;
 const CACHED_KEYS = ['a', 'b', 'c', 'd'].map((name) => `{cached}${name}`);
 
-/** What one connection has read and was not told to forget. */
+/** The values that one connection has read and that have not been invalidated. */
 type Cache = Map<string, Reply>;
 
 export class Cachers extends SideClients {
-  /** Times that a cache was told of changes. */
+  /** The number of invalidation messages received. */
   told = 0;
   readonly #caches = new Set<Cache>();
   #writes = 0;
   #hint = '';
 
-  /** @param workload whose quiet times these clients keep. */
+  /** @param workload these clients pause whenever this workload does. */
   constructor(shard: SimShard, workload: Workload, seed: number) {
     super(shard, workload, seed ^ 0xcac4e);
     this.later(5, () => this.#write());
     for (let i = 0; i < CACHERS; i++) this.later(5, () => this.#cache());
   }
 
-  /** Ends them: when all that was told has come, every cache has what the shard has. */
+  /** Stops the clients, waits for pending invalidations, and checks that every cached value matches the shard. */
   finish(mostMs: number): void {
     const { world } = this.shard;
     this.running = false;
@@ -40,7 +40,7 @@ export class Cachers extends SideClients {
     rule(outdated.length === 0, 'W6 no cache keeps what it was not told about', () => outdated);
   }
 
-  /** What differs from `values`, those of {@link CACHED_KEYS}, in any cache. */
+  /** Describes the cached values that differ from `values`, the current values of {@link CACHED_KEYS}. */
   #outdated(values: readonly Reply[]): string[] {
     return [...this.#caches].flatMap((cache) =>
       CACHED_KEYS.flatMap((key, at) =>
@@ -53,7 +53,7 @@ export class Cachers extends SideClients {
     );
   }
 
-  /** One write on a connection of its own, whatever becomes of it. */
+  /** Sends one write on a new connection and ignores its outcome. */
   #write(): void {
     this.later(15, () => this.#write());
     const connection = connectTo(this.shard, this.#hint, this.random);
@@ -66,7 +66,7 @@ export class Cachers extends SideClients {
     connection.command('SET', key, String(++this.#writes));
   }
 
-  /** Caches what one member says until the connection ends. */
+  /** Connects to one member and caches its replies until the connection closes. */
   #cache(): void {
     const connection = connectTo(this.shard, '', this.random);
     if (connection === null) {
@@ -74,7 +74,7 @@ export class Cachers extends SideClients {
       return;
     }
     const cache: Cache = new Map();
-    /** Keys that were asked for, in that order. */
+    /** The keys of the reads in flight, in the order sent. */
     const asked: string[] = [];
     let greetings = 3;
     this.#caches.add(cache);
@@ -90,7 +90,7 @@ export class Cachers extends SideClients {
         else cache.clear();
       } else if (greetings > 0) {
         greetings--;
-        // a member that has just started admits nobody yet
+        // A member that has just started accepts no clients yet.
         if (reply instanceof ReplyError) this.shard.world.after(0, () => connection.leave());
       } else {
         const key = asked.shift();

@@ -1,4 +1,4 @@
-/** Simulated connections of clients: one to one member, and the replies that came back over it. */
+/** Simulates a client's connection to one member, and parses the replies that it receives. */
 import { latin1 } from '#base/bytes.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 
@@ -12,12 +12,12 @@ export class ReplyError {
   }
 }
 
-/** The memberId that an error line redirects to; '' when it is no redirect. */
+/** Returns the memberId that an error line redirects to, or '' if it is not a redirect. */
 export function movedTo(line: string): string {
   return /^MOVED \d+ ([^:]+):/.exec(line)?.[1] ?? '';
 }
 
-/** A connection as the shell would make it; what the member sends is parsed at once. */
+/** The simulated counterpart of a client socket. It parses the member's output immediately. */
 export class SimConnection implements ClientConnection {
   readonly id: number;
   readonly remoteAddress = '127.0.0.1:1000';
@@ -26,23 +26,23 @@ export class SimConnection implements ClientConnection {
   readonly listener = 'client';
   readonly bufferedBytes = 0;
   readonly replies: Reply[] = [];
-  /** Every command that was sent, in order: the n-th is answered by the n-th reply. */
+  /** Every command that was sent, in order. The n-th reply belongs to the n-th command. */
   readonly sent: (readonly string[])[] = [];
-  /** Whole replies that have come. */
+  /** The number of complete replies received. */
   answered = 0;
   closedByMember = false;
   paused = false;
   handler: ClientHandler | null = null;
   #text = '';
   readonly #deliver: (run: () => void) => void;
-  /** Called when the connection ended. */
+  /** Called when the connection closes. */
   onClosed: () => void = () => {};
-  /** Called for each whole reply. */
+  /** Called for each complete reply. */
   onReply: (reply: Reply) => void = (reply) => this.replies.push(reply);
-  /** Called before {@link onReply} with the number of the command that is answered, from 0. */
+  /** Called before {@link onReply} with the zero-based number of the command that is answered. */
   onLeaving: (ordinal: number) => void = () => {};
 
-  /** @param deliver hands what the client sends to the member when that runs. */
+  /** @param deliver passes the client's input to the member, as soon as the member is running. */
   constructor(id: number, deliver: (run: () => void) => void) {
     this.id = id;
     this.#deliver = deliver;
@@ -60,12 +60,12 @@ export class SimConnection implements ClientConnection {
     }
   }
 
-  /** A command from the client. */
+  /** Sends one command. */
   command(...words: string[]): void {
     this.commands([words]);
   }
 
-  /** Several commands in one write; their characters are bytes. */
+  /** Sends several commands in one write. Each character is one byte. */
   commands(commands: readonly (readonly string[])[]): void {
     let out = '';
     for (const words of commands) {
@@ -78,7 +78,7 @@ export class SimConnection implements ClientConnection {
     this.#deliver(() => this.handler?.data(bytes, 0, bytes.length));
   }
 
-  /** The client goes away. */
+  /** Closes the connection from the client's side. */
   leave(): void {
     this.#deliver(() => this.destroy());
   }
@@ -103,7 +103,7 @@ export class SimConnection implements ClientConnection {
   }
 }
 
-/** The reply that starts at `at`, or null when it is not whole. */
+/** Parses the reply that starts at `at`. Returns null if it is incomplete. */
 function parse(text: string, at: number): { reply: Reply; end: number } | null {
   const lineEnd = text.indexOf('\r\n', at);
   if (lineEnd < 0) return null;

@@ -1,4 +1,7 @@
-/** A client that empties one shard now and then: what was there before is gone, and what was not there stays. */
+/**
+ * A simulated client that periodically runs FLUSHALL on one shard. It checks that the keys of that shard are deleted
+ * and that the keys of other shards remain.
+ */
 import { utf8 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { ReplyError } from './client.ts';
@@ -10,7 +13,7 @@ import type { SimShard } from '../parts/shard.ts';
 const KEYS = Array.from({ length: 12 }, (_, i) => `flushed${i}`);
 const SLOTS = KEYS.map((key) => slotOfKey(utf8(key), 0, key.length));
 
-/** @param moments when given it is mostly done while the shard is being told that slots are its own. */
+/** @param moments if given, most flushes run just as a shard receives the decision that it owns the migrated slots. */
 export function flusher(crew: Crew, moments: MovingMoments | null): void {
   const { shards, world } = crew.cluster;
   let round = 0;
@@ -59,7 +62,7 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
         crew.flushes++;
         crew.flushing = isUnclear;
         const isQuick = !isUnclear && world.nowMs - startMs < 50;
-        // not while the member is in the middle of its replies
+        // Defer this until the member has finished sending its replies.
         world.after(0, () => {
           connection.leave();
           if (reply instanceof ReplyError) next();
@@ -67,7 +70,7 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
         });
       };
       connection.onClosed = () => {
-        // it may still happen, if it is in a log
+        // The FLUSHALL may still be committed, if it reached a log.
         isUnclear = true;
         next();
       };
@@ -89,9 +92,9 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
           return;
         }
         const isSame = before[at] === after[at];
-        if (isSame && before[at] > 0 && reply !== null) crew.wrong(`${KEYS[at]} outlives FLUSHALL`);
+        if (isSame && before[at] > 0 && reply !== null) crew.wrong(`${KEYS[at]} survived FLUSHALL`);
         if (isSame && before[at] === 0 && isQuick && reply !== value) {
-          crew.wrong(`${KEYS[at]} is gone by a FLUSHALL of another shard`);
+          crew.wrong(`${KEYS[at]} was deleted by a FLUSHALL on another shard`);
         }
         check(at + 1, before, after, isQuick);
       });
@@ -100,7 +103,7 @@ export function flusher(crew: Crew, moments: MovingMoments | null): void {
   });
 }
 
-/** At which epoch the shard of this member owns each of the keys; 0: it does not. */
+/** Returns the epoch at which the member's shard owns each key's slot, or 0 if it does not own the slot. */
 function epochsAt({ member }: SimMember): readonly number[] {
   const ranges = member?.ownership.ranges ?? [];
   return SLOTS.map(

@@ -1,8 +1,10 @@
 /**
- * Subscribers at all data members, and a client that tells them of each key that it writes. Nobody hears of a write
- * that is lost (W10): at the end all keys that anybody heard of are there.
+ * Simulates Pub/Sub clients: subscribers on all data members, and a client that publishes the name of each key that it
+ * writes. No subscriber may learn of a write that is later lost (W10), so every key that was received must exist at the
+ * end.
  *
- * One seed in four has them (profile.ts): what clients send changes a run, and older seeds were to stay as they were.
+ * Only one seed in four runs these clients (profile.ts). Extra traffic changes a run, and the other seeds were meant to
+ * stay unchanged.
  */
 import { rule } from '#node/raft/testing/rules.ts';
 import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
@@ -14,23 +16,23 @@ const CHANNEL = 'written';
 const SUBSCRIBERS = 3;
 
 export class Listeners extends SideClients {
-  /** Messages that came. */
+  /** The number of messages received. */
   messages = 0;
   readonly #heard = new Set<string>();
-  /** Their writes were refused, or may have been, but not the messages. */
+  /** Keys whose write was or may have been refused, although the message was published. */
   readonly #unsure = new Set<string>();
   #keys = 0;
-  /** Where the writer was sent to, '' for anywhere. */
+  /** The member that the writer was redirected to, or '' for any member. */
   #hint = '';
 
-  /** @param workload whose quiet times these clients keep. */
+  /** @param workload these clients pause whenever this workload does. */
   constructor(shard: SimShard, workload: Workload, seed: number) {
     super(shard, workload, seed ^ 0x11573);
     this.later(5, () => this.#write(null));
     for (let i = 0; i < SUBSCRIBERS; i++) this.later(5, () => this.#listen());
   }
 
-  /** Ends them: what a subscriber has heard of is there. */
+  /** Stops the clients and checks that every key that a subscriber received exists. */
   finish(mostMs: number): void {
     this.running = false;
     const keys = [...this.#heard].filter((key) => !this.#unsure.has(key));
@@ -54,7 +56,8 @@ export class Listeners extends SideClients {
       [['MULTI'], publish, set, ['EXEC']],
     ][this.random.below(3)];
     const replies: Reply[] = [];
-    // a replica refuses the write alone, and its reply may never come; EXEC refuses both
+    // Outside a transaction a replica refuses only the write, and that reply may never arrive. EXEC refuses both
+    // commands.
     const isApart = commands.length === 2;
     if (isApart) this.#unsure.add(key);
     const { end } = this.request(connection, 10, (again) => this.#write(again));
@@ -71,7 +74,7 @@ export class Listeners extends SideClients {
     connection.commands(commands);
   }
 
-  /** Listens at one member until it is gone. */
+  /** Subscribes on one member until the connection closes. */
   #listen(): void {
     const connection = connectTo(this.shard, '', this.random);
     if (connection === null) {

@@ -1,6 +1,6 @@
 /**
- * Clients of several shards between which slots move, each with keys of its own of which it knows what they may hold.
- * What cannot be true they report at once.
+ * Simulated clients for slot migration runs. Each client uses its own keys and tracks the values that they may hold. It
+ * reports an impossible value immediately.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Reply } from './client.ts';
@@ -9,19 +9,19 @@ import { ClusterClient } from '../migration/movers.ts';
 
 export class Crew {
   readonly cluster: SimCluster;
-  /** What was wrong. */
+  /** Descriptions of the violations. */
   readonly faults: string[] = [];
-  /** Nobody begins anything more. */
+  /** If false, clients start no new commands. */
   running = true;
-  /** Writes that were acknowledged. */
+  /** The number of acknowledged writes. */
   acknowledged = 0;
-  /** Rises when a FLUSHALL begins, and when it has ended. */
+  /** Incremented when a FLUSHALL starts, and again when it ends. */
   flushes = 0;
-  /** One is under way, or nobody knows what became of it. */
+  /** True while a FLUSHALL is in flight, or if its outcome is unknown. */
   flushing = false;
-  /** Nobody fails: only clocks differ. */
+  /** True if no faults are injected, apart from clock skew. */
   isCalm = false;
-  /** Acknowledged writes are never lost. */
+  /** True if acknowledged writes must never be lost. */
   readonly #isSure: boolean;
   readonly #clients: ClusterClient[] = [];
   #underWay = 0;
@@ -36,7 +36,7 @@ export class Crew {
     return Math.max(0, ...this.#clients.map(({ redirects }) => redirects));
   }
 
-  /** One more is at work; `round` is called again and again until it says that it is done. */
+  /** Adds a client. `round` is called repeatedly, and must call `next` when it has finished. */
   join(thinkMs: number, round: (client: ClusterClient, next: () => void) => void): void {
     const { world } = this.cluster;
     const client = new ClusterClient(this.cluster);
@@ -53,7 +53,7 @@ export class Crew {
     if (this.#isSure) this.faults.push(`${what} at ${this.cluster.world.nowMs.toFixed(1)}`);
   }
 
-  /** No more is begun; waits for the rest, and throws what was wrong. */
+  /** Stops new commands, waits for those in flight, and throws if there were violations. */
   end(limitMs = 30_000): void {
     this.running = false;
     const done = this.cluster.world.runWhile(() => this.#underWay === 0, limitMs);
@@ -62,13 +62,18 @@ export class Crew {
   }
 }
 
-/** What a counter may be: `low` was acknowledged, up to `high` it was counted with an outcome that nobody knows. */
+/**
+ * Tracks the possible values of a counter. `low` was acknowledged, and increments up to `high` have an unknown outcome.
+ */
 class Count {
   readonly #crew: Crew;
   readonly #key: string;
   #low = 0;
   #high = 0;
-  /** {@link Crew.flushes} when the last command began that was answered, and the one that is under way. */
+  /**
+   * The value of {@link Crew.flushes} at the start of the last answered command, and at the start of the command in
+   * flight.
+   */
   #flushesBefore = 0;
   #flushes = 0;
 
@@ -96,7 +101,7 @@ class Count {
   }
 }
 
-/** Counts. */
+/** Adds a client that increments a counter. */
 export function counter(crew: Crew, key: string, thinkMs = 4): void {
   const count = new Count(crew, key);
   crew.join(thinkMs, (client, next) => {
@@ -111,7 +116,10 @@ export function counter(crew: Crew, key: string, thinkMs = 4): void {
 const LARGE = 'x'.repeat(300_000);
 const LONG = 'x'.repeat(100_000);
 
-/** Has so much in the slot of somebody else that it takes a while to copy, and counts in a large value there. */
+/**
+ * Adds a client that stores enough data in another client's slot to make copying slow. It increments a counter in a
+ * large hash there.
+ */
 export function hoarder(crew: Crew, tag: string): void {
   const key = `{${tag}}large`;
   const count = new Count(crew, key);
@@ -131,7 +139,7 @@ export function hoarder(crew: Crew, tag: string): void {
   });
 }
 
-/** Counts in three ways at once, by a transaction. */
+/** Adds a client whose transactions increment a counter, append to a list and add to a set. The three must agree. */
 export function bookkeeper(crew: Crew, tag: string): void {
   const count = new Count(crew, tag);
   let at = 0;
@@ -157,7 +165,7 @@ export function bookkeeper(crew: Crew, tag: string): void {
   });
 }
 
-/** Two clients that raise the same number, each only if nobody else has: no number is written twice. */
+/** Adds two clients that increment the same number with WATCH. No number may be written twice. */
 export function rivals(crew: Crew, key: string): void {
   const written = new Set<number>();
   let highest = 0;
@@ -176,7 +184,7 @@ export function rivals(crew: Crew, key: string): void {
         }
         const { connection } = client;
         const number = Number(seen[1] ?? 0) + 1;
-        if (number <= least) crew.wrong(`${key} is ${number - 1} again, after ${least}`);
+        if (number <= least) crew.wrong(`${key} went back to ${number - 1} after ${least}`);
         const write = (): void => {
           if (client.connection !== connection) {
             next();
@@ -185,7 +193,7 @@ export function rivals(crew: Crew, key: string): void {
           const unit = [['MULTI'], ['SET', key, String(number)], ['EXEC']];
           client.sendHere(unit, (replies) => {
             if (Array.isArray(replies?.at(-1))) {
-              if (written.has(number)) crew.wrong(`two have written ${number} to ${key}`);
+              if (written.has(number)) crew.wrong(`two clients wrote ${number} to ${key}`);
               written.add(number);
               highest = Math.max(highest, number);
               crew.acknowledged++;
@@ -199,7 +207,7 @@ export function rivals(crew: Crew, key: string): void {
   }
 }
 
-/** One that hands out jobs, and one that waits for them: each job is done once. */
+/** Adds a producer that pushes jobs and a consumer that blocks for them. Each job must be delivered once. */
 export function workshop(crew: Crew, key: string): void {
   const waiting = new Set<string>();
   const done = new Set<string>();
@@ -220,14 +228,14 @@ export function workshop(crew: Crew, key: string): void {
         if (reply === undefined) cutOff++;
         if (Array.isArray(reply)) {
           const job = reply[1] as string;
-          if (done.has(job)) crew.wrong(`job ${job} of ${key} is done twice`);
+          if (done.has(job)) crew.wrong(`job ${job} of ${key} was delivered twice`);
           done.add(job);
           waiting.delete(job);
         }
-        // to the last one
+        // At the end, drain the queue.
         if (!crew.running && (isHandingOut || reply !== null)) take();
         else if (!crew.running && waiting.size > cutOff) {
-          crew.wrong(`${waiting.size} jobs of ${key} are lost, and ${cutOff} replies`);
+          crew.wrong(`${waiting.size} jobs of ${key} were lost, but only ${cutOff} replies were`);
           next();
         } else next();
       });
@@ -237,8 +245,8 @@ export function workshop(crew: Crew, key: string): void {
 }
 
 /**
- * Sets a key that expires, and looks until it is gone: not too early, not too late, and for good. While nobody fails no
- * time comes back either.
+ * Adds a client that sets a key with a TTL and polls until it expires. The key must not expire early or late, and must
+ * not reappear. Without faults, its TTL must never increase.
  */
 export function timekeeper(crew: Crew, key: string, slackMs: number): void {
   const { world } = crew.cluster;
@@ -265,14 +273,14 @@ export function timekeeper(crew: Crew, key: string, slackMs: number): void {
         client.sendAll(question, (answers) => {
           const [found, leftMs] = answers ?? [];
           const isGone = found === null;
-          if (crew.isCalm && Number(leftMs) > leastMs) crew.wrong(`${key} has more time again`);
+          if (crew.isCalm && Number(leftMs) > leastMs) crew.wrong(`the TTL of ${key} increased`);
           if (Number(leftMs) >= 0) leastMs = Number(leftMs);
           if (isGone && world.nowMs < begunMs + forMs - slackMs) {
-            if (!crew.flushing && crew.flushes === flushes) crew.wrong(`${key} is gone too early`);
+            if (!crew.flushing && crew.flushes === flushes) crew.wrong(`${key} expired too early`);
           }
           if (!isGone && found !== undefined) {
-            if (looks < 6) crew.wrong(`${key} has come back`);
-            if (askedMs > setMs + forMs + slackMs) crew.wrong(`${key} does not go`);
+            if (looks < 6) crew.wrong(`${key} reappeared after it expired`);
+            if (askedMs > setMs + forMs + slackMs) crew.wrong(`${key} did not expire in time`);
           }
           if (isGone) looks--;
           if (looks === 0 || found === undefined) next();

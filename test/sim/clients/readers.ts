@@ -1,8 +1,10 @@
 /**
- * Clients that read replicas (READONLY), and one that raises a pair of counters in one EXEC for them to read. What a
- * data member shows, in whatever role, is committed, shows units whole, and never goes back on one connection.
+ * Simulates replica reads (READONLY) of a pair of counters that another client increments in one EXEC. In any role, a
+ * data member must return only committed data and whole execution units, and values must never decrease on one
+ * connection.
  *
- * One seed in four has them (profile.ts): what clients send changes a run, and older seeds were to stay as they were.
+ * Only one seed in four runs these clients (profile.ts). Extra traffic changes a run, and the other seeds were meant to
+ * stay unchanged.
  */
 import { rule } from '#node/raft/testing/rules.ts';
 import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
@@ -13,20 +15,20 @@ import { connectTo, type Workload } from './workload.ts';
 const PAIR = ['{pair}a', '{pair}b'] as const;
 const READERS = 3;
 const READ_PAIR = "return {redis.call('GET', KEYS[1]), redis.call('GET', KEYS[2])}";
-/** How often a reader goes to another member. */
+/** The probability that a reader reconnects to a random member after a read. */
 const MOVE_CHANCE = 0.03;
 
 export class Readers extends SideClients {
-  /** How often the pair was raised and the answer came. */
+  /** The number of acknowledged increments of the pair. */
   raised = 0;
-  /** How often the pair was read. */
+  /** The number of reads of the pair. */
   reads = 0;
-  /** The highest value of the counters that anybody was shown. */
+  /** The highest counter value that any client has received. */
   #shown = 0;
-  /** Where the writer was sent to, '' for anywhere. */
+  /** The member that the writer was redirected to, or '' for any member. */
   #hint = '';
 
-  /** @param workload whose quiet times these clients keep. */
+  /** @param workload these clients pause whenever this workload does. */
   constructor(shard: SimShard, workload: Workload, seed: number) {
     super(shard, workload, seed ^ 0x4ead);
     this.later(5, () => this.#raise(null));
@@ -63,7 +65,7 @@ export class Readers extends SideClients {
     this.raised++;
   }
 
-  /** Reads at one member until it is gone, or another is drawn. */
+  /** Reads from one member until the connection closes or the reader randomly disconnects. */
   #visit(): void {
     const connection = connectTo(this.shard, '', this.random);
     if (connection === null) {
@@ -78,7 +80,7 @@ export class Readers extends SideClients {
     connection.onClosed = () => this.later(20, () => this.#visit());
     connection.onReply = (reply) => {
       if (Array.isArray(reply)) last = this.#read(reply, last);
-      // not from inside of the member that has just answered
+      // Defer this, to avoid reentering the member that is sending the reply.
       this.later(12, () => {
         if (connection.closedByMember) return;
         if (this.random.chance(MOVE_CHANCE)) connection.leave();

@@ -1,6 +1,7 @@
 /**
- * What the clients beside the workload have in common: they keep its quiet times, draw from randomness of their own, so
- * that they change nothing about the rest, and try elsewhere when nobody answers.
+ * The base class of the simulated clients that run beside the main workload. They pause when the workload does, and try
+ * another member after a timeout. They have their own random generator, so that they do not consume the run's random
+ * numbers.
  */
 import { Prng } from '#base/prng.ts';
 import { rule } from '#node/raft/testing/rules.ts';
@@ -8,10 +9,10 @@ import { type Reply, ReplyError, type SimConnection } from './client.ts';
 import type { SimShard } from '../parts/shard.ts';
 import { PATIENCE_MS, type Workload } from './workload.ts';
 
-/** One that is sent, until its answer has come or nobody waits for it any more. */
+/** A request in flight. It ends when its reply arrives or the client stops waiting. */
 export interface Request {
   readonly isOver: () => boolean;
-  /** It is over; `kept` is the connection when it can be used again. */
+  /** Ends the request. `kept` is the connection if it can be reused. */
   readonly end: (kept: SimConnection | null) => void;
 }
 
@@ -27,7 +28,7 @@ export abstract class SideClients {
     this.random = new Prng(seed);
   }
 
-  /** Runs `step` within `mostMs`, once there is no quiet. */
+  /** Runs `step` after a random delay of up to `mostMs`, or later if the workload is paused. */
   protected later(mostMs: number, step: () => void): void {
     const { world } = this.shard;
     world.after((this.random.below(1000) / 1000) * mostMs, () => {
@@ -37,7 +38,7 @@ export abstract class SideClients {
     });
   }
 
-  /** Begins a request. When it is over, be it that the connection ends or patience, `next` runs within `mostMs`. */
+  /** Starts a request. When it ends, including by disconnection or timeout, `next` runs within `mostMs`. */
   protected request(
     connection: SimConnection,
     mostMs: number,
@@ -58,7 +59,7 @@ export abstract class SideClients {
     return { isOver: () => over, end };
   }
 
-  /** What the primary of a mended shard answers with a list: to the last of `commands`. */
+  /** Sends `commands` to the primary after all faults are healed, and returns the array reply of the last command. */
   protected askPrimary(
     mostMs: number,
     ...commands: readonly (readonly string[])[]

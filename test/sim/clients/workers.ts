@@ -1,9 +1,11 @@
 /**
- * A queue of jobs: a client adds them to a list, and workers wait for them there (BLMOVE), which puts each that is
- * handed out at the end of another list. Nobody is handed a job that another had, or that is lost later; none that was
- * added is lost; and whoever waits is served or sent away, also when his member leads no more.
+ * Simulates a job queue with blocking commands. A client pushes jobs to a list, and workers wait for them with BLMOVE,
+ * which appends each delivered job to a second list. No job may be delivered twice, no delivery may be rolled back, and
+ * no acknowledged job may be lost. Every blocked worker must be served or released, even if its member stops being the
+ * primary.
  *
- * One seed in four has them (profile.ts): what clients send changes a run, and older seeds were to stay as they were.
+ * Only one seed in four runs these clients (profile.ts). Extra traffic changes a run, and the other seeds were meant to
+ * stay unchanged.
  */
 import { rule } from '#node/raft/testing/rules.ts';
 import { movedTo, type Reply, ReplyError, type SimConnection } from './client.ts';
@@ -14,20 +16,20 @@ import { connectTo, type Workload } from './workload.ts';
 const JOBS = '{queue}jobs';
 const DONE = '{queue}done';
 const WORKERS = 4;
-/** How often a worker goes away while it waits. */
+/** The probability that a worker disconnects while it is blocked. */
 const LEAVE_CHANCE = 0.05;
 
 export class Workers extends SideClients {
-  /** Jobs that were added, and acknowledged. */
+  /** The jobs whose push was acknowledged. */
   readonly added = new Set<string>();
   readonly handedOut = new Set<string>();
   #jobs = 0;
-  /** Who has been handed a job since {@link finish} began. */
+  /** The workers that have received a job since {@link finish} started. */
   #served = new Set<number>();
-  /** Where clients were sent to last, '' for anywhere. */
+  /** The member of the last redirect, or '' for any member. */
   #hint = '';
 
-  /** @param workload whose quiet times these clients keep. */
+  /** @param workload these clients pause whenever this workload does. */
   constructor(shard: SimShard, workload: Workload, seed: number) {
     super(shard, workload, seed ^ 0x90b5);
     this.later(5, () => this.#add(null));
@@ -76,12 +78,12 @@ export class Workers extends SideClients {
         return;
       }
       if (typeof reply === 'string') this.#handedOut(worker, reply);
-      // not from inside of the member that has just answered
+      // Defer this, to avoid reentering the member that is sending the reply.
       this.later(8, () => {
         if (!connection.closedByMember) this.#work(worker, connection);
       });
     };
-    // most wait for ever
+    // Most workers block without a timeout.
     const seconds = this.random.chance(0.8) ? '0' : '0.02';
     connection.command('BLMOVE', JOBS, DONE, 'LEFT', 'RIGHT', seconds);
     if (this.random.chance(LEAVE_CHANCE)) this.later(10, () => connection.leave());
@@ -93,7 +95,7 @@ export class Workers extends SideClients {
     this.#served.add(worker);
   }
 
-  /** The shard is whole again: every worker is served, and every job is where it belongs. */
+  /** Checks that every worker is served and every job is in the right list. Call it after all faults are healed. */
   finish(mostMs: number): void {
     const { world } = this.shard;
     this.#served.clear();

@@ -1,10 +1,10 @@
 /**
- * Simulated clients: each sends bursts of commands to the member that it believes to be the primary, notes what was
- * answered, and goes elsewhere on trouble. An operation whose connection ended, or that nobody answered in time, has
- * an unknown outcome.
+ * The simulator's main client workload. Each client sends bursts of commands to the member that it takes for the
+ * primary, records the replies, and reconnects after a failure. If the connection closes or the reply times out, the
+ * operation's outcome is unknown.
  *
- * Keys belong to hash tags, and tags live for a while only, so that the history of each is short; one lives on. At
- * the end all of them are read.
+ * Keys are grouped by hash tag. Each tag is used only for a short time, which keeps its history short; one tag is used
+ * for the whole run. At the end all keys are read.
  */
 import type { Prng } from '#base/prng.ts';
 import { rule } from '#node/raft/testing/rules.ts';
@@ -15,11 +15,11 @@ import type { SimShard } from '../parts/shard.ts';
 
 /** How long a client waits for an answer. */
 export const PATIENCE_MS = 500;
-/** A new tag comes so often, and this many are in use at a time. */
+/** The interval at which a new tag comes into use, and the number of tags in use at a time. */
 const TAG_MS = 300;
 const TAGS = 2;
 const MOST_STEPS = 300_000;
-/** How often a client changes what it has watched and read. */
+/** The probability that a client runs a compare-and-set with WATCH. */
 const WATCH_CHANCE = 0.08;
 
 const KEYS = ['s', 'n', 'l', 'u', 'h'] as const;
@@ -30,11 +30,14 @@ const TRANSACTION_KEYS: readonly (readonly KeyName[])[] = [
   ['h', 'h'],
 ];
 
-/** Values that end so are sent longer than what a member notes for an undo: then it must rebuild its keyspace. */
+/**
+ * A value with this suffix is padded beyond the size that a member saves for undo. Undoing it forces a keyspace
+ * rebuild.
+ */
 const LONG = '~';
 const LONG_LENGTH = 4200;
 
-/** Runs commands, each behind the number of its words, and answers as EXEC does. */
+/** A script that runs the commands in its arguments, each preceded by its argument count, and replies as EXEC does. */
 const RUN_ALL = `
 local at, answers = 1, {}
 while at <= #ARGV do
@@ -44,17 +47,17 @@ while at <= #ARGV do
 end
 return answers`;
 
-/** What refuses a command before it ran: it never happened. */
+/** Matches errors that reject a command before it runs, so that it has no effect. */
 const REFUSED =
   /^(?:MOVED|CLUSTERDOWN|LOADING|READONLY|OOM|TRYAGAIN|EXECABORT|ERR Protocol error: unauthenticated)\b/;
 
-/** What a script is answered for a command that did not run; EXEC refuses all of them. */
+/** The result of a single command that was refused inside a script. EXEC refuses all of its commands instead. */
 const NO_ROOM = '!OOM';
 
 /** One operation as its client sees it. */
 interface Pending {
   readonly commands: readonly (readonly string[])[];
-  /** The words that were sent for it, and which replies are its answers. */
+  /** The commands that were actually sent for the operation. Each gets one reply. */
   readonly sent: readonly (readonly string[])[];
   readonly start: number;
   readonly startMs: number;
@@ -63,20 +66,20 @@ interface Pending {
 type Recorded = { -readonly [K in keyof CommandOperation]: CommandOperation[K] };
 
 export class History {
-  /** By tag. */
+  /** The operations by hash tag. */
   readonly #operations = new Map<string, Recorded[]>();
   #order = 0;
-  /** Operations that changed something and were answered. */
+  /** The number of acknowledged operations that contain a write. */
   acknowledged = 0;
   operations = 0;
   unknown = 0;
 
-  /** The next place in the order of all events. */
+  /** Returns the next position in the order of all events. */
   next(): number {
     return ++this.#order;
   }
 
-  /** `answers` undefined: the outcome is unknown. */
+  /** Records an operation. If `answers` is undefined, the outcome is unknown. */
   record(
     pending: Pending,
     answers: readonly Answer[] | undefined,
@@ -87,7 +90,7 @@ export class History {
     this.operations++;
     if (answers === undefined) this.unknown++;
     else if (!reads) this.acknowledged++;
-    // a read that nobody answered says nothing
+    // An unanswered read gives no information.
     if (answers === undefined && reads) return;
     const tag = tagOf(pending.commands[0][1]);
     let operations = this.#operations.get(tag);
@@ -100,7 +103,7 @@ export class History {
     return [...this.#operations.keys()];
   }
 
-  /** Throws when no order explains what clients saw. Returns the steps that it took. */
+  /** Throws if the history is not linearizable. Returns the number of search steps. */
   check(slackMs: number): number {
     const model = new CommandModel(slackMs);
     let steps = 0;
@@ -117,7 +120,7 @@ export class History {
   }
 }
 
-/** The operations by key; keys that some transaction uses together stay together. */
+/** Partitions the operations by key. Keys that any transaction uses together stay in one partition. */
 function parts(operations: readonly CommandOperation[]): CommandOperation[][] {
   const parent = new Map<string, string>();
   const root = (key: string): string => {
@@ -139,7 +142,7 @@ function parts(operations: readonly CommandOperation[]): CommandOperation[][] {
   return [...found.values()];
 }
 
-/** The operations around the place where no order could go on. */
+/** Describes the operations around the point where the search got stuck. */
 function explain(operations: readonly CommandOperation[], longest: readonly number[]): unknown {
   const placed = new Set(longest);
   const show = (op: CommandOperation): string =>
@@ -158,11 +161,11 @@ export interface WorkloadOptions {
   readonly clients: number;
   /** The longest wait between two bursts of a client. */
   readonly thinkMs: number;
-  /** Commands in a burst, at most. */
+  /** The maximum number of operations in a burst. */
   readonly burst: number;
-  /** The chance that a command is a transaction. */
+  /** The probability that an operation is a transaction. */
   readonly transactions: number;
-  /** Every other transaction is a script. */
+  /** If true, every second transaction is sent as a script. */
   readonly scripts: boolean;
 }
 
@@ -172,7 +175,7 @@ export class Workload {
   readonly #options: WorkloadOptions;
   readonly #startMs: number;
   running = true;
-  /** Nobody sends anything before this time. */
+  /** No client sends anything before this time. */
   quietUntilMs = 0;
   #values = 0;
   #transactions = 0;
@@ -188,7 +191,7 @@ export class Workload {
     return this.#options.thinkMs;
   }
 
-  /** What a client sends next: at most so many operations. */
+  /** Returns a client's next burst, of at most `most` operations. */
   burst(most: number): Pending[] {
     const { random } = this.#shard.world;
     const count = 1 + random.below(Math.min(most, this.#options.burst));
@@ -196,14 +199,14 @@ export class Workload {
       const tag = this.#tag();
       const transaction = random.chance(this.#options.transactions);
       const size = transaction ? 1 + random.below(4) : 1;
-      // a transaction stays with few keys, so that those of a tag can be checked apart
+      // Transactions use fixed groups of keys, so that the groups of a tag can be checked separately.
       const names = transaction ? TRANSACTION_KEYS[random.below(TRANSACTION_KEYS.length)] : KEYS;
       const commands = Array.from({ length: size }, () => this.#command(tag, names));
       return this.#pending(commands, transaction ? this.#asOne(commands) : commands);
     });
   }
 
-  /** What has commands, which share a tag, run as one unit. */
+  /** Wraps commands that share a tag in MULTI/EXEC or a script, so that they run as one execution unit. */
   #asOne(commands: Pending['commands']): Pending['sent'] {
     const isScript = this.#options.scripts && ++this.#transactions % 2 === 0;
     if (!isScript) return [['MULTI'], ...commands, ['EXEC']];
@@ -212,12 +215,12 @@ export class Workload {
     return [['EVAL', RUN_ALL, String(keys.length), ...keys, ...words]];
   }
 
-  /** A value that nobody wrote before. */
+  /** Returns a unique value. */
   value(): string {
     return `v${++this.#values}`;
   }
 
-  /** Reads a key that is watched. */
+  /** Returns an operation that watches and reads a key. */
   watching(): Pending {
     const { random } = this.#shard.world;
     const key = `{${this.#tag()}}${KEYS[random.below(2)]}`;
@@ -230,7 +233,7 @@ export class Workload {
     );
   }
 
-  /** Changes a watched key if it still is what was read. */
+  /** Returns an operation that sets a watched key if it still has the value `read`. */
   changing(key: string, read: string): Pending {
     const set = ['SET', key, this.value()];
     return this.#pending([['EXPECT', key, read], set], [['MULTI'], set, ['EXEC']]);
@@ -267,7 +270,7 @@ export class Workload {
     const { random } = this.#shard.world;
     const name = names[random.below(names.length)];
     const key = `{${tag}}${name}`;
-    // now and then a command that does not fit the key
+    // Occasionally send a command for the wrong type.
     const type = random.chance(0.06) ? KEYS[random.below(KEYS.length)] : name;
     const dice = random.below(100);
     if (dice < 5) return ['DEL', key];
@@ -303,9 +306,9 @@ class Client {
   readonly #shard: SimShard;
   readonly #workload: Workload;
   #connection: SimConnection | null = null;
-  /** The last burst met trouble: the next is small, since its outcome may not be known either. */
+  /** True if the last burst failed. The next one is then small, because its outcome may be unknown too. */
   #troubled = false;
-  /** Where it was sent to last, '' for anywhere. */
+  /** The member of the last redirect, or '' for any member. */
   #hint = '';
 
   constructor(shard: SimShard, workload: Workload) {
@@ -342,7 +345,7 @@ class Client {
     this.#converse(connection, [reading], ([answer]) => {
       const text = answer ?? '';
       if (typeof text !== 'string' || text.startsWith('!')) return false;
-      // not from inside of the member that has just answered
+      // Defer this, to avoid reentering the member that is sending the reply.
       this.#shard.world.after(0, () => {
         const changing = this.#workload.changing(reading.commands[0][1], text);
         this.#converse(connection, [changing]);
@@ -351,7 +354,7 @@ class Client {
     });
   }
 
-  /** @param then what to do with the answers when all is well; false: nothing special. */
+  /** @param then receives the replies after a success. If it returns false, the client continues with its next step. */
   #converse(
     connection: SimConnection,
     burst: readonly Pending[],
@@ -375,7 +378,10 @@ class Client {
   }
 }
 
-/** Connects to the data member `hint` if it runs, else to any that does; null when none does. */
+/**
+ * Connects to the data member `hint` if it is running, or else to any running data member. Returns null if there is
+ * none.
+ */
 export function connectTo(shard: SimShard, hint: string, random: Prng): SimConnection | null {
   const places = shard.members.filter(({ member, kind }) => member && kind === 'data');
   if (places.length === 0) return null;
@@ -383,15 +389,15 @@ export function connectTo(shard: SimShard, hint: string, random: Prng): SimConne
 }
 
 export interface Conversation {
-  /** The connection is not to be used again. */
+  /** True if the connection must not be reused. */
   readonly trouble: boolean;
-  /** A memberId to go to; '' for none. */
+  /** The memberId of a redirect, or '' if there was none. */
   readonly moved: string;
-  /** Of the last operation that was answered. */
+  /** The replies to the last answered operation. */
   readonly answers: readonly Answer[];
 }
 
-/** Sends all of `burst` in one write, records what comes back, and calls `done` once. */
+/** Sends all of `burst` in one write, records the replies, and calls `done` once. */
 export function converse(
   shard: SimShard,
   connection: SimConnection,
@@ -436,7 +442,8 @@ export function converse(
   };
   connection.onClosed = () => {
     trouble = true;
-    // closed for a MULTI or WATCH that came too early: nothing behind it may have run, so none of it is unknown
+    // The member closed the connection because MULTI or WATCH arrived while it was loading. No later command can have
+    // run, so no outcome is unknown.
     const [first] = replies;
     const isTooEarly = first instanceof ReplyError && first.line.startsWith('LOADING');
     if (isTooEarly && replies.length === 1) at = burst.length;
@@ -452,8 +459,8 @@ export function converse(
 }
 
 /**
- * The answers of an operation; none when it was a transaction that did not run, and the error by which it was refused
- * when nothing of it ran.
+ * Returns an operation's replies. For a transaction that WATCH aborted, returns an empty array. If the whole operation
+ * was refused, returns the error line.
  */
 function answersOf(pending: Pending, replies: readonly Reply[]): readonly Answer[] | string {
   const last = replies[replies.length - 1];
@@ -466,7 +473,7 @@ function answersOf(pending: Pending, replies: readonly Reply[]): readonly Answer
     pending.sent,
     replies,
   ]);
-  // what a watched key was expected to be is no command
+  // EXPECT exists only in the model, and was not sent.
   const asked = pending.commands.filter(([name]) => name !== 'EXPECT');
   const expected = pending.commands.slice(asked.length).map(() => 'OK');
   return [...expected, ...last.map((reply, i) => answerOf(asked[i], reply))];

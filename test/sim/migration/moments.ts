@@ -1,6 +1,6 @@
 /**
- * Moments of a move of slots: something is done just when two shards say a certain thing to each other. The end of a
- * move takes a few milliseconds, which single faults seldom hit.
+ * Triggers a fault exactly when one shard sends a given migration frame to another. The final phase of a migration
+ * takes only a few milliseconds, so random faults rarely hit it.
  */
 import { decodeFrame, type MoveFrame } from '#node/migration/frames.ts';
 import { PEER_FRAME_MOVE } from '#node/shard/ports.ts';
@@ -8,7 +8,7 @@ import type { SimCluster } from '../parts/cluster.ts';
 import type { SimMember } from '../parts/member.ts';
 import type { SimShard } from '../parts/shard.ts';
 
-/** When the target has taken something, and all that is said when a move ends. */
+/** The target's acknowledgment of data, and all frames of a migration's final phase. */
 export const MOMENTS = ['taken', 'prepare', 'prepared', 'verdict', 'ended'] as const;
 
 const PATIENCE_MS = 1500;
@@ -28,7 +28,7 @@ interface Armed {
 }
 
 export class MovingMoments {
-  /** Told of all that is said. */
+  /** Called for every migration frame. */
   onFrame: (frame: MoveFrame) => void = () => {};
   readonly #cluster: SimCluster;
   #armed: Armed[] = [];
@@ -43,12 +43,12 @@ export class MovingMoments {
     };
   }
 
-  /** Does `deed` when this is said for the next time, if it is soon. */
+  /** Calls `deed` the next time that this frame type is sent, if that happens soon. */
   arm(moment: MoveFrame['type'], deed: Deed): void {
     this.#armed.push({ moment, untilMs: this.#cluster.world.nowMs + PATIENCE_MS, deed });
   }
 
-  /** Whenever this is said it is lost, until {@link disarm}. */
+  /** Drops all frames of this type until {@link disarm} is called. */
   lose(moment: MoveFrame['type']): void {
     this.#cluster.network.loses = (type, bytes) =>
       type === PEER_FRAME_MOVE && decodeFrame(bytes)?.type === moment;
@@ -68,7 +68,7 @@ export class MovingMoments {
     const [{ deed }] = this.#armed.splice(at, 1);
     const [sender, receiver] = [this.#find(from), this.#find(to)];
     if (sender === null || receiver === null) return;
-    // not now: the member is in the middle of something
+    // Defer the action, because the member is still running.
     world.after(0, () => deed(sender, receiver));
   }
 

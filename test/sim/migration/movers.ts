@@ -1,4 +1,4 @@
-/** Clients of several simulated shards: they follow redirects as client libraries do. */
+/** A simulated cluster client that follows redirects between shards, as client libraries do. */
 import { invariant } from '#base/invariant.ts';
 import { type Reply, ReplyError, movedTo, type SimConnection } from '../clients/client.ts';
 import type { SimCluster } from '../parts/cluster.ts';
@@ -8,18 +8,18 @@ import type { SimShard } from '../parts/shard.ts';
 const AGAIN_MS = 20;
 const PATIENCE_MS = 3000;
 
-/** One connection at a time to one member at a time. */
+/** Keeps at most one connection, to one member. */
 export class ClusterClient {
   readonly #cluster: SimCluster;
   #connection: SimConnection | null = null;
-  /** The most redirects that a command was sent on by, one after the other. */
+  /** The highest number of consecutive redirects for one command. */
   redirects = 0;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
   }
 
-  /** What the owner of the key answers; for tests in which nothing fails. */
+  /** Returns the reply of the shard that owns the key. For tests without faults. */
   ask(...words: string[]): Reply {
     const answers: (Reply | undefined)[] = [];
     this.send(words, (reply) => answers.push(reply));
@@ -29,12 +29,12 @@ export class ClusterClient {
     return answer;
   }
 
-  /** `done` is given the reply, or undefined when the connection ended and nobody knows what became of the command. */
+  /** Sends a command. `done` receives the reply, or undefined if the connection closed and the outcome is unknown. */
   send(words: readonly string[], done: (reply: Reply | undefined) => void): void {
     this.sendAll([words], (replies) => done(replies?.[0]));
   }
 
-  /** The same with several in one write, such as a transaction: all are sent again when one was refused. */
+  /** Sends several commands in one write, such as a transaction. If one is refused, all are sent again. */
   sendAll(
     commands: readonly (readonly string[])[],
     done: (replies: readonly Reply[] | undefined) => void,
@@ -52,21 +52,24 @@ export class ClusterClient {
         done(replies);
         return;
       }
-      // it was not run
+      // The commands did not run.
       const elsewhere = errors.map(({ line }) => movedTo(line)).find((id) => id !== '') ?? '';
       if (elsewhere !== '') {
         this.redirects = Math.max(this.redirects, redirects + 1);
         this.#leave();
         this.#connection = this.#connect(elsewhere);
       }
-      // whom it leads to may be down: client libraries rest, and ask another
+      // The redirect target may be down. Client libraries then back off and try another member.
       const isRedirect = this.#connection !== null && elsewhere !== '';
       const again = (): void => this.sendAll(commands, done, isRedirect ? redirects + 1 : 0);
       world.after(isRedirect ? 0 : AGAIN_MS, again);
     });
   }
 
-  /** On the connection that there is, whatever comes back; undefined when there is none, or not for long enough. */
+  /**
+   * Sends commands on the current connection without retrying. `done` receives undefined if there is no connection, or
+   * if it closes or times out.
+   */
   sendHere(
     commands: readonly (readonly string[])[],
     done: (replies: readonly Reply[] | undefined) => void,
@@ -81,7 +84,7 @@ export class ClusterClient {
     const end = (all: readonly Reply[] | undefined): void => {
       if (over) return;
       over = true;
-      // not while the member is in the middle of its replies
+      // Defer this until the member has finished sending its replies.
       this.#cluster.world.after(0, () => done(all));
     };
     connection.onClosed = () => {
@@ -101,7 +104,7 @@ export class ClusterClient {
     connection.commands(commands);
   }
 
-  /** To tell whether it is still the same. */
+  /** The current connection, so that a caller can detect a reconnect. */
   get connection(): SimConnection | null {
     return this.#connection;
   }
@@ -114,7 +117,7 @@ export class ClusterClient {
     connection.leave();
   }
 
-  /** @param id of the member, or '' for any primary. */
+  /** @param id the memberId, or '' for any primary. */
   #connect(id: string): SimConnection | null {
     const places: { readonly shard: SimShard; readonly place: SimMember }[] = [];
     for (const shard of this.#cluster.shards) {

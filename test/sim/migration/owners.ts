@@ -1,4 +1,7 @@
-/** What must be true of slots at any time, seen from outside, with a view of all shards. */
+/**
+ * Checks slot ownership across all simulated shards: no two shards serve a slot at once, and a slot's epoch never
+ * decreases.
+ */
 import type { SlotRange } from '#node/cluster/descriptor.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimShard } from '../parts/shard.ts';
@@ -7,19 +10,19 @@ const SLOTS = 16384;
 
 export class Owners {
   readonly #cluster: SimCluster;
-  /** By slot the highest epoch that was seen, and the shard that had it. */
+  /** The highest epoch seen for each slot, and the shard that owned the slot at that epoch. */
   readonly #epochs = new Uint32Array(SLOTS);
   readonly #shards = new Int8Array(SLOTS).fill(-1);
   readonly #seen = new Map<SimShard, readonly SlotRange[]>();
   readonly faults: string[] = [];
-  /** How often a shard got other slots. */
+  /** The number of times that a shard's slots changed. */
   changes = 0;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
   }
 
-  /** Looks at who may serve now. */
+  /** Checks the slots of all primaries that hold a lease now. */
   look(): void {
     const served: { readonly shard: string; readonly spans: readonly (readonly number[])[] }[] = [];
     for (const [at, shard] of this.#cluster.shards.entries()) {
@@ -57,7 +60,7 @@ export class Owners {
     }
   }
 
-  /** When all is settled: slots without an owner or with two, and keys where they do not belong. */
+  /** Reports slots without exactly one owner, and keys on the wrong shard. Call it after all migrations have ended. */
   settled(): string[] {
     const owners = new Uint8Array(SLOTS);
     const wrong: string[] = [];
@@ -71,10 +74,10 @@ export class Owners {
         const { keyspace, ownership } = member;
         for (let slot = 0; slot < SLOTS; slot++) {
           if (ownership.owns(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
-          wrong.push(`${name}/${place.name} has keys of slot ${slot}, which is elsewhere`);
+          wrong.push(`${name}/${place.name} has keys of slot ${slot}, which it does not own`);
           break;
         }
-        if (keyspace.aside.size > 0) wrong.push(`${name}/${place.name} has keys aside`);
+        if (keyspace.aside.size > 0) wrong.push(`${name}/${place.name} still has staged keys`);
       }
     }
     const odd = [...owners.entries()].filter(([, count]) => count !== 1);

@@ -1,6 +1,6 @@
 /**
- * One seed of slots that move between two or three shards while members crash, stand still and hand over, links are
- * cut, and clients go on. In the end all is mended: then each slot has one owner, and every key what it must have.
+ * Runs one seed of slot migrations between two or three shards under client load, with crashes, pauses, switchovers and
+ * partitions. At the end all faults are healed. Each slot must then have one owner, and each key its expected value.
  */
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
@@ -32,7 +32,7 @@ import type { RunResult } from '../run.ts';
 import type { ShardOptions, SimShard } from '../parts/shard.ts';
 
 const STEPS = 14;
-/** How often it is looked at what must be true at any time. */
+/** The interval between slot ownership checks. */
 const LOOK_MS = 2;
 
 const KINDS: readonly (readonly Kind[])[] = [
@@ -57,13 +57,13 @@ interface Profile {
   readonly options: ShardOptions;
   readonly flushes: boolean;
   readonly wallErrorMs: number;
-  /** Nothing fails. */
+  /** No faults are injected. */
   readonly isCalm: boolean;
-  /** There is so much that it takes a while to copy. */
+  /** There is enough data to make copying slow. */
   readonly isLarge: boolean;
-  /** Most of what goes wrong does so when a move is about to end. */
+  /** Most faults are timed for the final phase of a migration. */
   readonly isAimed: boolean;
-  /** It begins with an order that crosses an earlier one. */
+  /** The run starts with a migration request that conflicts with an earlier one. */
   readonly isCrossed: boolean;
 }
 
@@ -89,7 +89,7 @@ function drawProfile(seed: number): Profile {
     wallErrorMs,
     isCalm: random.chance(0.1),
     isLarge,
-    // by the seed alone: all others do what they did before there were such
+    // These depend only on the seed, so that the other seeds behave as they did before these options existed.
     isAimed: seed % 3 === 1,
     isCrossed: seed % 12 === 9,
   };
@@ -102,15 +102,15 @@ class MovingRun {
   readonly moments: MovingMoments;
   readonly faults: Record<string, number> = {};
   readonly #profile: Profile;
-  /** Those that have keys. */
+  /** The slots that have keys. */
   readonly #slots: number[] = [];
-  /** Those that clients write to all the time. */
+  /** The slots that clients write to continuously. */
   #counted: readonly number[] = [];
-  /** Those with lists, which show what is applied twice. */
+  /** The slots with lists, which reveal an effect that is applied twice. */
   #listed: readonly number[] = [];
-  /** Those whose keys expire, or are watched. */
+  /** The slots whose keys expire or are watched. */
   #delicate: readonly number[] = [];
-  /** The last range that was ordered to move, and where it was. */
+  /** The last requested migration. */
   #last: {
     readonly from: SimShard;
     readonly to: SimShard;
@@ -130,7 +130,7 @@ class MovingRun {
     this.owners = new Owners(this.cluster);
     this.moments = new MovingMoments(this.cluster);
     this.moments.onFrame = (frame) => {
-      // else it goes well in the end, as the move is tried again
+      // Report this now. Otherwise a successful retry of the migration would hide it.
       if (frame.type === 'refused' && frame.reason.includes('not those that were sent')) {
         this.owners.faults.push(`move ${frame.number} of ${frame.from}: ${frame.reason}`);
       }
@@ -145,7 +145,7 @@ class MovingRun {
     }
   }
 
-  /** Until something is wrong, or to the end. */
+  /** Runs to the end or to the first violation. Returns the violations. */
   run(): string[] {
     const { cluster, owners, crew } = this;
     const { random } = cluster.world;
@@ -227,7 +227,7 @@ class MovingRun {
     this.cluster.world.after(LOOK_MS, () => this.#look());
   }
 
-  /** Some range is to go from a shard to another, or the last one back. */
+  /** Requests the migration of a random range, or of the last range back to its source. */
   #order(): void {
     const { shards, world } = this.cluster;
     let slots = this.#range();
@@ -245,7 +245,7 @@ class MovingRun {
     from.primary?.member?.slotMoves.moves.setGoal([{ shard: to.name, slots: [slots] }]);
   }
 
-  /** Mostly around somebody's keys. */
+  /** Returns a random slot range, usually around a client's keys. */
   #range(): [number, number] {
     const { random } = this.cluster.world;
     const hasKeys = random.chance(0.7);
@@ -294,7 +294,7 @@ class MovingRun {
         break;
       }
       case 'estrange': {
-        // the other shards hear it still
+        // The other shards can still reach the member.
         network.isolate(
           place.id,
           shard.members.map(({ id }) => id),
@@ -309,7 +309,7 @@ class MovingRun {
         });
         break;
       default: {
-        // two shards do not hear each other
+        // Partition two shards from each other.
         const [one_, other] = shards;
         for (const a of one_.members) {
           for (const b of other.members) {
@@ -337,12 +337,12 @@ class MovingRun {
   }
 }
 
-/** What was wrong; empty when all was right. */
+/** Runs one seed and returns its violations. */
 export function moveThroughFaults(seed: number): string[] {
   return new MovingRun(seed, null).run();
 }
 
-/** The same for the pool of threads; `print` is told what happens. */
+/** Runs one seed for the thread pool. `print` receives the trace lines. */
 export function runMovingSeed(
   seed: number,
   print: ((line: string) => void) | null = null,
@@ -380,7 +380,7 @@ function crash(shard: SimShard, place: SimMember, power: boolean): void {
   });
 }
 
-/** Nothing is on its way, and nothing is left to be told. */
+/** Returns true if no migration is requested, running or waiting for its decision to be confirmed. */
 function isSettled({ shards }: SimCluster): boolean {
   return shards.every(({ primary }) => {
     const moves = primary?.member?.slotMoves;

@@ -1,6 +1,6 @@
 /**
- * Faults in a certain order while slots move: short schedules that single faults would seldom make, each aimed at one
- * rule. Nothing else fails meanwhile, and everybody runs and hears the others at the end.
+ * Scripted fault sequences for slot migration. Each is a short schedule that targets one rule and that random faults
+ * would rarely produce. No other fault is injected meanwhile, and all members are running and connected at the end.
  */
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -15,12 +15,12 @@ const STANDS_MS = 2500;
 /** Writes are held back for 2 s at most. */
 const LATE_MS = [1950, 2200] as const;
 const PATIENCE_MS = 1000;
-/** What has not happened by then never does. */
+/** The timeout after which an expected event counts as never happening. */
 const NEVER_MS = 30_000;
 
 /**
- * A key whose time ends while it is decided who has it does not come back, though the clock of the target may be late;
- * and who watches a key hears that it was elsewhere: `slots` go to and fro, and the target takes its time.
+ * Migrates `slots` back and forth while the target is slow to prepare. A key that expires during the decision must not
+ * reappear, even if the target's clock is behind. WATCH must detect that a key migrated away and back.
  */
 export function decideSlowly(
   { shards: [one, other], world }: SimCluster,
@@ -42,8 +42,8 @@ export function decideSlowly(
 }
 
 /**
- * Writes that wait for a verdict go on only when there is one, however long it takes: the target has all keys, and the
- * source hears of it about when it gives up.
+ * Delays the target's `prepared` frame until about when the source gives up. Writes that wait for the decision must
+ * resume only after it is made, however long that takes.
  */
 export function answerLate(
   { shards: [source, target], network, world }: SimCluster,
@@ -59,9 +59,9 @@ export function answerLate(
 }
 
 /**
- * Who does not lead any more may not know of a move, and says nothing about it. The primary of the target is cut off
- * from its shard and stands still while another one takes the slots. The source has released them when its primary
- * ends, and the next one has not heard of all this: it tells the wrong one.
+ * Checks that a deposed primary does not respond about a migration that it may not know. The target's primary is
+ * partitioned from its shard and paused while a new primary imports the slots. The source's primary releases the slots
+ * and crashes. Its successor has missed the target's failover, and sends the decision to the deposed primary.
  */
 export function tellTheWrongOne(
   { shards: [source, target], network, world }: SimCluster,
@@ -89,7 +89,7 @@ export function tellTheWrongOne(
     const goal = [{ shard: target.name, slots: [[slot, slot + 99]] as const }];
     first.member?.slotMoves.moves.setGoal(goal);
   }
-  // it reads what was sent to it before it finds out that it does not lead
+  // The deposed primary reads its queued frames before it learns that it is no longer the leader.
   world.runUntil(endMs + 100);
   moments.disarm();
   network.heal();
@@ -97,7 +97,10 @@ export function tellTheWrongOne(
   if (first.member === null) source.start(first);
 }
 
-/** A slot goes to one shard at a time: the source is told of another target while the first one has all its keys. */
+/**
+ * Checks that a slot migrates to one shard at a time. The source gets a second target while the first target has all
+ * keys.
+ */
 export function giveTwice(
   { shards, world }: SimCluster,
   moments: MovingMoments,
@@ -116,8 +119,8 @@ export function giveTwice(
 }
 
 /**
- * A slot comes by one move at a time: the primary of the source ends when the target has all keys, and the next one
- * offers the slot again before the target has heard that the first move is off.
+ * Checks that a slot is imported by one migration at a time. The source's primary crashes when the target has all keys.
+ * The next primary offers the slot again before the target learns that the first migration was aborted.
  */
 export function offerAgain(
   { shards, world }: SimCluster,
@@ -139,7 +142,9 @@ export function offerAgain(
   moments.disarm();
 }
 
-/** The last shard is emptied and taken away. One that comes after it, named as the operator does, is given `slot`. */
+/**
+ * Drains and removes the last shard. Then adds a shard, named as the operator would name it, and migrates `slot` to it.
+ */
 export function shrinkAndGrow(cluster: SimCluster, slot: number): void {
   const { shards, world } = cluster;
   const [heir] = shards;

@@ -1,6 +1,6 @@
 /**
- * A machine's clocks. The monotonic one runs at its own rate and stands while the machine is suspended; the wall
- * clock is kept by a time service, so it is off by a little, may be set, and goes on meanwhile.
+ * Simulates a machine's two clocks. The monotonic clock runs at its own rate and stops while the machine is suspended.
+ * The wall clock follows a time service: it has a small error, can jump, and keeps running during a suspension.
  */
 import type { Clock } from '#base/clock.ts';
 import type { World } from './world.ts';
@@ -9,10 +9,10 @@ const EPOCH_MS = 1_700_000_000_000;
 
 export class SimClock implements Clock {
   readonly #world: World;
-  /** Speed of the monotonic clock against true time, about 1. */
+  /** The rate of the monotonic clock relative to true time, close to 1. */
   #rate: number;
   #startMs: number;
-  /** What the wall clock shows more than true time since the epoch of this simulation. */
+  /** The wall clock time minus the true time since the simulation started. */
   wallOffsetMs = EPOCH_MS;
   /** How long the machine was suspended since it started, in true time. */
   suspendedMs = 0;
@@ -31,7 +31,7 @@ export class SimClock implements Clock {
     return this.wallOffsetMs + this.#world.nowMs;
   }
 
-  /** A new process: the monotonic clock begins anew, at another rate; the wall clock goes on. */
+  /** Resets the monotonic clock for a new process, with a new rate. The wall clock is unaffected. */
   restart(rate: number): void {
     this.#rate = rate;
     this.#startMs = this.#world.nowMs;

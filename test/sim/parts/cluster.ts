@@ -1,4 +1,7 @@
-/** Several shards in one world, with a gossip that tells everybody, some time, what each primary says of its shard. */
+/**
+ * Simulates a cluster of several shards. Simulated gossip delivers each primary's shard descriptor to all members after
+ * a random delay.
+ */
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
 import { shardName } from '#operator/topology/members.ts';
 import { SimNetwork } from './network.ts';
@@ -7,23 +10,23 @@ import { type ClusterPart, type ShardOptions, SimShard } from './shard.ts';
 import { World } from './world.ts';
 
 const GOSSIP_MS = 10;
-/** All is said again so often, to whoever has started since. */
+/** The interval at which all descriptors are sent again, for members that have started since. */
 const REPEAT_MS = 200;
 
 export class SimCluster {
   readonly world: World;
   readonly network: SimNetwork;
   readonly shards: SimShard[];
-  /** Chance that a shard hears of another much later. */
+  /** The probability that gossip reaches a shard with a long delay. */
   lateChance = 0;
   readonly #told = new Map<string, string>();
   readonly #newest = new Map<string, ShardDescriptor>();
   #version = 0;
-  /** Versions that had been given out when a shard came: it counts its own from the beginning. */
+  /** The gossip version counter at the time a shard was added. A new shard counts its own versions from the start. */
   readonly #versionsBefore = new Map<SimShard, number>();
   #members = 0;
 
-  /** @param slots of each shard at first. */
+  /** @param slots the initial slots of each shard. */
   constructor(slots: readonly (readonly (readonly [number, number])[])[], options: ShardOptions) {
     this.world = new World(options.seed);
     this.network = new SimNetwork(this.world);
@@ -32,7 +35,7 @@ export class SimCluster {
     this.#repeat();
   }
 
-  /** Every shard has a primary that admits users, and knows of the others. */
+  /** Runs until every shard has a primary that accepts users and knows the other shards. */
   ready(): void {
     for (const shard of this.shards) shard.ready();
     this.pass(200);
@@ -42,7 +45,7 @@ export class SimCluster {
     this.world.runUntil(this.world.nowMs + ms);
   }
 
-  /** A shard is gone for good, and a new one without slots is formed. */
+  /** Removes a shard permanently, and forms a new shard without slots. */
   replace(gone: SimShard, name: string): SimShard {
     for (const place of gone.members) gone.crash(place);
     const shard = this.#form(name, [], gone.options);

@@ -1,4 +1,4 @@
-/** The disk does not give back what was written; the member must stop. */
+/** Thrown when a simulated disk does not return the data that was written. The member must stop. */
 export class SimDiskError extends Error {
   readonly code: 'LOG_CORRUPT' | 'SNAPSHOT_DAMAGED';
 

@@ -1,14 +1,15 @@
 /**
- * A simulated transaction log that keeps the contract of `#node/log` (FORMAT.md), with its faults:
+ * A simulated transaction log that implements the contract of `#node/log` (FORMAT.md), including its failure modes:
  *
- * - One step at a time: term and vote first, then one batch with the records of as many requests as fit; a request
- *   may take several batches. A crash leaves of the step under way nothing, its term and vote, or all of it.
- * - A batch is *marked* by the next one, by a later term or vote, or soon by an idle log. Damage of a marked record
- *   stops the next start; damage of the last batch before its mark looks like a torn write and is cut.
- * - After a failed sync nothing is reported any more. What was written reads back until the power fails; a start
- *   copies it, so from then on it is durable.
- * - Without room nothing is written, and nothing fails; a snapshot is not published then.
- * - The head goes by whole segments, so some of what might go stays.
+ * - It runs one step at a time: first the term and vote, then one batch with the records of as many requests as fit. A
+ *   request may span several batches. After a crash, the step in progress has stored nothing, only its term and vote,
+ *   or everything.
+ * - A batch is *marked* by the next batch, by a later term or vote, or after a short idle time. Damage to a marked
+ *   record prevents the next start. Damage to the unmarked last batch looks like a torn write and is truncated.
+ * - After a failed sync, no more completions are reported. The written data stays readable until the power fails. A
+ *   start copies it, which makes it durable.
+ * - Without free space, writes wait but do not fail, and no snapshot is published.
+ * - Compaction deletes whole segments, so it keeps some entries that could be deleted.
  */
 import { invariant } from '#base/invariant.ts';
 import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
@@ -25,12 +26,12 @@ import type { World } from './world.ts';
 
 /** How long a log is idle before it marks its last batch. */
 const IDLE_MARK_MS = 50;
-/** How often a disk that does not get on looks again. */
+/** The interval at which a stuck or full disk retries. */
 const RETRY_MS = 5;
 
 interface Request {
   readonly persist: Persist;
-  /** Entries that earlier batches took. */
+  /** The number of its entries that earlier batches contain. */
   done: number;
 }
 
@@ -40,14 +41,14 @@ interface Step {
   readonly restart: Persist['restart'];
   readonly truncateFrom: number | null;
   readonly entries: readonly Entry[];
-  /** Requests that are complete with it. */
+  /** The number of requests that this step completes. */
   readonly requests: number;
 }
 
 export class SimDisk implements Disk {
-  /** What can be read: entries[i] has index base.index + i + 1. */
+  /** The readable entries. entries[i] has index base.index + i + 1. */
   entries: Entry[] = [];
-  /** The last entry that was dropped from the head. */
+  /** The last entry that compaction removed. */
   base = { index: 0, term: 0 };
   readonly snapshots: SimSnapshotFiles;
   hardState: HardState = { term: 0, vote: '', commit: 0 };
@@ -55,33 +56,33 @@ export class SimDisk implements Disk {
   freeBytes = 1 << 30;
   holdFree(): void {}
 
-  /** Bytes of entries in one batch. */
+  /** The maximum bytes of entries in one batch. */
   maxBatchBytes = 1 << 20;
   /** Milliseconds that one sync takes, [low, high). */
   syncMs: readonly [number, number] = [0.2, 2];
-  /** No sync ends while this holds. */
+  /** While true, no sync completes. */
   stuck = false;
   /** The next sync fails. */
   failing = false;
-  /** Sees each request that is made. */
+  /** Called for each submitted request. */
   onPersist: (request: Persist) => void = () => {};
-  /** Told of each request that became durable. */
+  /** Called for each request that became durable. */
   onPersisted: (seq: number) => void = () => {};
-  /** Told once when a write or sync failed. */
+  /** Called once when a write or sync fails. */
   onFailed: () => void = () => {};
   readonly #world: World;
   readonly #clock: SimClock;
   #queue: Request[] = [];
-  /** What the member has not heard to be durable yet; it may be so already. */
+  /** Requests whose completion the member has not processed yet. They may already be durable. */
   #unheard: { readonly seq: number; readonly sinceMs: number }[] = [];
   #step: Step | null = null;
   #failed = false;
-  /** What a failed sync left in the page cache alone. */
+  /** The step that a failed sync left only in the page cache. */
   #clean: Step | null = null;
   #generation = 0;
-  /** The entries of the last batch and those that it dropped, while nothing marks it. */
+  /** The first index of the last batch and the entries that it truncated, while that batch is unmarked. */
   #unmarked: { readonly from: number; readonly dropped: readonly Entry[] } | null = null;
-  /** Damaged records that can be read, and damage of marked ones anywhere. */
+  /** The damaged records that are still in the log, and whether any marked record is damaged. */
   readonly #damaged = new Set<Entry>();
   #corrupt = false;
 
@@ -95,13 +96,13 @@ export class SimDisk implements Disk {
     return this.base.index + this.entries.length;
   }
 
-  /** The term at `index`, -1 when the disk has no such entry, or no more. */
+  /** Returns the term at `index`, or -1 if the disk does not have that entry. */
   termAt(index: number): number {
     if (index === this.base.index) return this.base.term;
     return index > this.base.index && index <= this.lastIndex ? this.#at(index).term : -1;
   }
 
-  /** The newest membership that the log or a snapshot says; `voters` are the first ones. */
+  /** Returns the newest membership in the log or a snapshot. `voters` are the shard's first voters. */
   membership(voters: readonly string[]): Membership {
     for (let at = this.entries.length - 1; at >= 0; at--) {
       const { kind, payload } = this.entries[at];
@@ -110,12 +111,12 @@ export class SimDisk implements Disk {
     return newestSnapshot(this.snapshots.whole)?.membership ?? { voters, learners: [] };
   }
 
-  /** Where the last batch begins if damage of it would be cut, else 0. */
+  /** The first index of the last batch if it is unmarked, so that damage would truncate it. Otherwise 0. */
   get unmarkedFrom(): number {
     return this.#unmarked?.from ?? 0;
   }
 
-  /** How many entries would be there again if damage of the last batch cut it. */
+  /** The number of entries that would reappear if the last batch were damaged and truncated. */
   get unmarkedDropped(): number {
     return this.#unmarked?.dropped.length ?? 0;
   }
@@ -131,7 +132,7 @@ export class SimDisk implements Disk {
   read(from: number, toExclusive: number, maxBytes: number): Entry[] {
     const found: Entry[] = [];
     let bytes = 0;
-    invariant(from > this.base.index, 'what is read was not dropped');
+    invariant(from > this.base.index, 'entries that are read have not been compacted');
     for (let index = from; index < toExclusive && index <= this.lastIndex; index++) {
       const entry = this.#at(index);
       bytes += entry.payload.length;
@@ -146,7 +147,7 @@ export class SimDisk implements Disk {
     return this.#unheard.length === 0 ? 0 : Math.max(0, nowMs - this.#unheard[0].sinceMs);
   }
 
-  /** The member hears that requests up to `seq` are durable. */
+  /** Records that the member has processed the completion of requests up to `seq`. */
   heard(seq: number): void {
     this.#unheard = this.#unheard.filter((request) => request.seq > seq);
   }
@@ -155,14 +156,17 @@ export class SimDisk implements Disk {
     const most = Math.min(index - 1 - this.base.index, this.entries.length);
     if (most <= 0) return;
     const count = most - this.#world.random.below(Math.min(most, 20) + 1);
-    // what a fault has damaged is found at the next start, so it stays
+    // Keep damaged entries, so that the next start detects them.
     if (count === 0 || this.#damaged.size > 0) return;
     const { index: last, term } = this.entries[count - 1];
     this.base = { index: last, term };
     this.entries = this.entries.slice(count);
   }
 
-  /** The process dies, or with `power` the machine: what was not synced never happened, or did so in part. */
+  /**
+   * Simulates a process crash, or a power failure if `power` is true. An unsynced step is lost, or stored in part or in
+   * full.
+   */
   crash(power = true): void {
     this.#generation++;
     this.#queue = [];
@@ -179,7 +183,7 @@ export class SimDisk implements Disk {
     const outcome = this.#world.random.below(3);
     if (outcome >= 1) this.#vote(step);
     if (outcome === 2) this.#write(step);
-    this.#generation++; // nobody marks it
+    this.#generation++; // Cancel the idle mark.
   }
 
   /** Flips a bit of the entry at `index`. */
@@ -188,7 +192,10 @@ export class SimDisk implements Disk {
     if (this.#unmarked === null || index < this.#unmarked.from) this.#corrupt = true;
   }
 
-  /** What a start finds; throws {@link SimDiskError} when it must not go on. It is durable from then on. */
+  /**
+   * Returns the state that a start recovers, which is durable from then on. Throws {@link SimDiskError} if the member
+   * must not start.
+   */
   recover(voters: readonly string[]): Recovered {
     if (this.#corrupt) throw new SimDiskError('LOG_CORRUPT', 'a record that was durable');
     const unmarked = this.#unmarked;
@@ -204,9 +211,9 @@ export class SimDisk implements Disk {
       throw new SimDiskError('SNAPSHOT_DAMAGED', 'no file reaches the log');
     }
     if (snapshot !== null && this.termAt(snapshot.index) !== snapshot.term) {
-      // the crash fell between publishing a fetched file and the new beginning of the log
+      // The crash happened between publishing a fetched snapshot and restarting the log after it.
       if (snapshot.index > this.base.index) this.#restart(snapshot);
-      // what a shard begins with is of a term in which nobody voted
+      // An initial snapshot has a term in which no member voted.
       const { term, commit } = this.hardState;
       if (term < snapshot.term) this.hardState = { term: snapshot.term, vote: '', commit };
     }
@@ -250,7 +257,7 @@ export class SimDisk implements Disk {
     this.#world.after(this.#world.between(...this.syncMs), finish);
   }
 
-  /** What fits one batch; a request that cuts the log, or begins it anew, begins another one. */
+  /** Collects the requests that fit in one batch. A request that truncates or restarts the log starts a new batch. */
   #next(): Step {
     let hardState: HardState | null = null;
     let restart: Persist['restart'] = null;
@@ -291,7 +298,7 @@ export class SimDisk implements Disk {
     this.#vote(step);
     this.#write(step);
     const finished = this.#queue.splice(0, step.requests);
-    // the disk gets the next batch first; the owner is told while that is being written
+    // Start the next batch first, and report the completions while it is being written.
     this.#begin();
     for (const { persist } of finished) this.onPersisted(persist.seq);
   }
@@ -302,7 +309,7 @@ export class SimDisk implements Disk {
     this.#mark();
   }
 
-  /** The last batch was durable, and something on disk says so. */
+  /** Records on disk that the last batch was durable. */
   #mark(): void {
     this.#unmarked = null;
     if (this.#damaged.size > 0) this.#corrupt = true;

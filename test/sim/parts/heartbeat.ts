@@ -1,7 +1,7 @@
 /**
- * The pulse threads of a simulated shard: actors of their own, with links of their own, that go on while the command
- * threads are paused. Both halves are the real ones; what passes between threads here passes whole events, so the
- * orders within one are `src/node/heartbeat/interleaving.test.ts`'s to try.
+ * Simulates the heartbeat threads of a shard. Each is a separate actor with its own links, and keeps running while its
+ * command thread is paused. Both sides of the shared state are production code. Threads interleave here only between
+ * whole events; `src/node/heartbeat/interleaving.test.ts` tests the interleavings within an event.
  */
 import type { Clock } from '#base/clock.ts';
 import { decodeBeat, encodeBeat, FRAME_ANSWER, FRAME_PULSE } from '#node/heartbeat/message.ts';
@@ -11,7 +11,7 @@ import { PulseSide, type PulseTiming } from '#node/heartbeat/heartbeat-side.ts';
 import { SimNetwork } from './network.ts';
 import type { World } from './world.ts';
 
-/** What the pulse thread of one process has; it ends with the process. */
+/** The state of one process's heartbeat thread. It is discarded when the process exits. */
 interface Actor {
   readonly clock: Clock;
   readonly command: CommandSide;
@@ -19,17 +19,17 @@ interface Actor {
 }
 
 export class SimPulses {
-  /** Its links have faults of their own, beside those of the network they are on. */
+  /** The heartbeat links. They have their own faults, in addition to those of the underlying network. */
   readonly network: SimNetwork;
   readonly timing: PulseTiming;
   readonly #world: World;
   readonly #actors = new Map<string, Actor>();
-  /** True time until which a whole process does nothing. */
+  /** The true time until which each process is frozen. */
   readonly #frozenUntilMs = new Map<string, number>();
-  /** What command threads have waited for a processor, by member. */
+  /** The time that each member's command thread has waited for a CPU. */
   readonly #waitedMs = new Map<string, number>();
 
-  /** The pulses of a shard with these options; null when its members have none. */
+  /** Creates the heartbeat threads for a shard with these options, or returns null if its members have none. */
   static of(
     world: World,
     under: SimNetwork,
@@ -47,7 +47,7 @@ export class SimPulses {
     this.network = new SimNetwork(world, under);
   }
 
-  /** The process of `id` starts; returns its member's port. */
+  /** Starts the heartbeat thread of `id`, and returns the port that its member uses. */
   start(id: string, clock: Clock): { pulse: CommandSide } {
     const words = new SharedWords(new SharedArrayBuffer(CELL_BYTES));
     const command = new CommandSide(words);
@@ -65,20 +65,20 @@ export class SimPulses {
     return { pulse: command };
   }
 
-  /** The process of `id` has ended. */
+  /** Stops the heartbeat thread of `id`, whose process has exited. */
   stop(id: string): void {
     this.#actors.delete(id);
     this.#frozenUntilMs.delete(id);
     this.network.detach(id);
   }
 
-  /** The process of `id` as a whole does nothing for so long: its pulse too. What comes to it is lost. */
+  /** Freezes the whole process of `id`, including its heartbeat thread. Heartbeats that arrive meanwhile are lost. */
   freeze(id: string, durationMs: number): void {
     const untilMs = this.#world.nowMs + durationMs;
     this.#frozenUntilMs.set(id, Math.max(untilMs, this.#frozenUntilMs.get(id) ?? 0));
   }
 
-  /** The command thread of `id` will have waited for a processor for so long, from now on. */
+  /** Makes the command thread of `id` accumulate CPU wait time for the next `durationMs`. */
   starve(id: string, durationMs: number): void {
     for (let ms = 1; ms <= durationMs; ms++) {
       this.#world.after(ms, () => this.#waitedMs.set(id, (this.#waitedMs.get(id) ?? 0) + 1));

@@ -1,7 +1,8 @@
 /**
- * A porter between a client and a member, who has the connection as `src/node/io-threads` makes it. All that the porter
- * tells comes late and in order, and bytes come in pieces: so the member writes to clients that are gone, and is sent
- * commands of those that it has closed. Replies reach the client at once, since the rules judge them as they leave.
+ * Simulates an I/O thread between a client and a member, using the real connection class of `src/node/io-threads`. The
+ * thread's messages arrive late but in order, and input arrives in pieces. The member therefore writes to clients that
+ * have disconnected, and receives commands from clients that it has closed. Replies reach the client immediately,
+ * because the rules check them at the time they are sent.
  */
 import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
 import { PorterConnection } from '#node/io-threads/connection.ts';
@@ -10,10 +11,12 @@ import type { SimConnection } from '../clients/client.ts';
 import type { World } from './world.ts';
 
 const USUAL_DELAY_MS = 0.05;
-/** Now and then the thread waits for a processor, up to so long. */
+/** The longest time that the thread occasionally waits for a CPU. */
 const LONGEST_DELAY_MS = 20;
 
-/** What `clients.open(client)` gives, with a porter in between. `deliver` runs something on the command thread. */
+/**
+ * Works like `clients.open(client)`, with an I/O thread in between. `deliver` runs a function on the command thread.
+ */
 export function openByPorter(
   world: World,
   clients: Clients,

@@ -1,4 +1,4 @@
-/** What a shard has at one place: a machine, and what runs there. {@link SimShard} moves all of it. */
+/** The state of one simulated member: its machine, its disk and its process. {@link SimShard} drives it. */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Member } from '#node/shard/member.ts';
 import { Pace } from '#node/shard/tick-interval.ts';
@@ -9,10 +9,10 @@ import type { World } from './world.ts';
 
 export type Kind = 'data' | 'log';
 
-/** One place of the shard: its machine and disk, and the member that runs there or not. */
+/** A member's machine and disk, and its process if that is running. */
 export class SimMember {
   readonly id: string;
-  /** For people. */
+  /** The name shown in traces and failure messages. */
   readonly name: string;
   readonly kind: Kind;
   readonly disk: SimDisk;
@@ -20,37 +20,37 @@ export class SimMember {
   member: Member | null = null;
   readonly connections = new Set<SimConnection>();
   readonly events: string[] = [];
-  /** The disk is gone or may not be used any more: it never starts again. */
+  /** True if the disk is lost or must not be used again. The member never restarts. */
   lost = false;
-  /** A fault has damaged what was durable on it: the next start will find out. */
+  /** True if a fault damaged durable data. The next start detects the damage. */
   damaged = false;
-  /** Removed from the shard, or never in it: it never starts again. */
+  /** True if the member was removed from the shard or never joined it. It never restarts. */
   retired = false;
-  /** It does nothing before this time. */
+  /** The command thread runs nothing before this time. */
   pausedUntilMs = 0;
-  /** True time until which the whole process does nothing; never after `pausedUntilMs`. */
+  /** The true time until which the whole process is frozen. Never later than `pausedUntilMs`. */
   frozenUntilMs = 0;
-  /** The machine was suspended and the member has not looked at its clocks since. */
+  /** True if the machine was suspended and the member has not checked its clocks since. */
   clockInDoubt = false;
-  /** The machine was suspended and no clock shows it: its lease says nothing any more. */
+  /** True if the machine was suspended and neither clock shows it. Its lease then guarantees nothing. */
   stoodUnseen = false;
   wakeScheduled = false;
   pace: Pace;
-  /** Number of the tick that is to come: one that was planned before it does not. */
+  /** The number of the next tick. Ticks that were scheduled with an earlier number are skipped. */
   nextTick = 0;
   reactionScheduled = false;
-  /** What other shards say of themselves reaches it. */
+  /** True if the member receives gossip from other shards. */
   hearsGossip = true;
   generation = 0;
-  /** What waits for the end of the pause. */
+  /** The work that waits for the pause to end. */
   readonly backlog: { readonly run: () => void; readonly timer: boolean }[] = [];
 
-  /** Null while it does not run. */
+  /** Null while the member is down. */
   get raft(): Raft | null {
     return this.member?.raft ?? null;
   }
 
-  /** It leads, and holds the lease by clocks that are to be trusted. */
+  /** True if the member is the leader and holds the lease according to clocks that can be trusted. */
   get leased(): boolean {
     const { raft } = this;
     if (raft?.role !== 'leader' || this.clockInDoubt || this.stoodUnseen) return false;

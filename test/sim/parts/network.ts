@@ -1,6 +1,6 @@
 /**
- * Links between members: delay (so also reordering), loss, duplication, and cuts in either direction. A frame that is
- * on its way when its direction is cut does not arrive.
+ * Simulates the links between members, with delay (and therefore reordering), loss, duplication and one-way cuts. A
+ * frame is lost if its direction is cut when it would arrive.
  */
 import { copyOf } from '../copies.ts';
 import type { World } from './world.ts';
@@ -9,23 +9,23 @@ type Receive = (from: string, type: number, bytes: Uint8Array) => void;
 
 export class SimNetwork {
   readonly #world: World;
-  /** What is cut or slow there is so here, too. */
+  /** The underlying network, whose cuts and delays also apply here. */
   readonly #under: SimNetwork | null;
   readonly #cut = new Set<string>();
-  /** Extra milliseconds of a direction, [low, high). */
+  /** The extra delay of each direction in milliseconds, [low, high). */
   readonly #slow = new Map<string, readonly [number, number]>();
   readonly #receivers = new Map<string, Receive>();
   delayMs: readonly [number, number] = [0.1, 1];
   lossChance = 0;
   duplicateChance = 0;
-  /** Sees every frame that is sent, before anything happens to it; frames are not to be kept. */
+  /** Called for every frame that is sent, before any fault applies. It must not retain the bytes. */
   onSent: (from: string, to: string, type: number, bytes: Uint8Array) => void = () => {};
-  /** Frames of which this says so are lost. */
+  /** Frames for which this returns true are dropped. */
   loses: ((type: number, bytes: Uint8Array) => boolean) | null = null;
-  /** Sees every frame that arrives, before its receiver does. */
+  /** Called for every frame that arrives, before its receiver gets it. */
   onArrived: (from: string, to: string, type: number, bytes: Uint8Array) => void = () => {};
 
-  /** @param under the network whose wires these links use; null for wires of their own */
+  /** @param under the underlying network, or null for an independent one. */
   constructor(world: World, under: SimNetwork | null = null) {
     this.#world = world;
     this.#under = under;
@@ -39,7 +39,7 @@ export class SimNetwork {
     this.#receivers.delete(id);
   }
 
-  /** Nothing goes from `from` to `to` any more. */
+  /** Blocks traffic from `from` to `to`. */
   cut(from: string, to: string): void {
     this.#cut.add(`${from}>${to}`);
   }
@@ -58,7 +58,7 @@ export class SimNetwork {
     }
   }
 
-  /** Frames from `from` to `to` take so much longer. */
+  /** Adds a delay to frames from `from` to `to`. */
   slow(from: string, to: string, extraMs: readonly [number, number]): void {
     this.#slow.set(`${from}>${to}`, extraMs);
   }

@@ -1,7 +1,7 @@
 /**
- * The operator as a shard sees it: replaces members whose disk is lost by new ones on empty disks, with new memberIds,
- * and now and then makes the shard larger or smaller; always by two steps of one member each. What it
- * knows is what leaders say; it may be asked nothing for a while, and start again at any step.
+ * Simulates the operator for one shard. It replaces a member whose disk is lost by a new member with an empty disk and
+ * a new memberId, and occasionally grows or shrinks the shard. Each membership change affects one member. It relies on
+ * what leaders report, and may pause and resume at any step.
  */
 import type { MembershipChange } from '#node/raft/membership.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
@@ -12,45 +12,48 @@ const MOST_VOTERS = 5;
 
 export class Operator {
   readonly #shard: SimShard;
-  /** Which new member takes the place of which. */
+  /** Maps each lost member to its replacement. */
   readonly #replacements = new Map<SimMember, SimMember>();
-  /** A member that is to come or to go by plan. */
+  /** The members that a planned resize adds or removes. */
   #joining: SimMember | null = null;
   #leaving: SimMember | null = null;
-  /** Changes that leaders have taken. */
+  /** The number of changes that leaders have accepted. */
   changes = 0;
-  /** Told before each change that a leader has taken is sent to anyone. */
+  /** Called when a leader accepts a change, before the change is replicated. */
   onChange: (leader: SimMember, change: MembershipChange) => void = () => {};
 
   constructor(shard: SimShard) {
     this.#shard = shard;
   }
 
-  /** Members that are in the shard, or on their way into it. */
+  /** The members that are in the shard or joining it. */
   get members(): SimMember[] {
     return this.#shard.members.filter(({ retired }) => !retired);
   }
 
-  /** Nothing is left to be done. */
+  /** True if no membership work remains. */
   get idle(): boolean {
     const busy = this.#joining !== null || this.#leaving !== null || this.#setBack().length > 0;
     return !busy && this.members.every(({ lost }) => !lost);
   }
 
-  /** Members that a leader has found to lack what they had acknowledged: they must come back under new memberIds. */
+  /**
+   * Returns the members that, according to the leader, lost entries that they had acknowledged. They must rejoin with
+   * new memberIds.
+   */
   #setBack(): SimMember[] {
     const progress = this.#leader()?.member?.raft.progress() ?? [];
     const ids = new Set(progress.filter(({ lostLog }) => lostLog).map(({ id }) => id));
     return this.members.filter(({ id, lost }) => ids.has(id) && !lost);
   }
 
-  /** May this member's disk be lost, with a majority of every membership that counts anywhere left? */
+  /** Returns true if every membership that any member may use keeps a majority without this member's disk. */
   mayLose(place: SimMember): boolean {
     if (place.lost || place.retired) return false;
     const gone = new Set([place.id]);
     for (const { id, lost, damaged } of this.#shard.members) if (lost || damaged) gone.add(id);
     for (const { voters, learners } of this.#shard.memberships()) {
-      // who only listens may be made a voter before anybody knows that it is gone
+      // A learner may be promoted before its loss is detected.
       const all = learners.includes(place.id) ? [...voters, place.id] : voters;
       const left = all.filter((id) => !gone.has(id)).length;
       if (left < majorityOf(all.length)) return false;
@@ -58,7 +61,7 @@ export class Operator {
     return true;
   }
 
-  /** Plans for one more member. */
+  /** Plans the addition of a member. */
   grow(kind: Kind): boolean {
     const leader = this.#leader();
     const voters = leader?.member?.raft.membership.voters.length ?? MOST_VOTERS;
@@ -68,7 +71,7 @@ export class Operator {
     return true;
   }
 
-  /** Plans for one less. */
+  /** Plans the removal of a member. */
   shrink(place: SimMember): boolean {
     if (this.#leaving !== null || place.lost || !this.idle) return false;
     const others = this.members.filter((other) => other !== place);
@@ -77,12 +80,12 @@ export class Operator {
     return true;
   }
 
-  /** One look at the shard, and at most one step. */
+  /** Reconciles the shard once, taking at most one step. */
   step(): void {
     const leader = this.#leader();
     if (leader === null) return;
     for (const place of this.#setBack()) this.#giveUp(place, 'was set back, and goes');
-    // whose disk a fault has damaged is not let in: with who is lost already that would be one too many
+    // Do not admit a member with a damaged disk. Together with the lost members, it could cost the majority.
     for (const place of [this.#joining, ...this.#replacements.values()]) {
       if (place?.damaged === true && !this.#votes(place))
         this.#giveUp(place, 'is damaged, and goes');
@@ -105,7 +108,7 @@ export class Operator {
     return this.#shard.memberships().some(({ voters }) => voters.includes(id));
   }
 
-  /** A member that was still on its way in is only taken out again. */
+  /** Replaces a lost member. If that member was still joining, it is only removed. */
   #replace(leader: SimMember, lost: SimMember): void {
     const newcomer = [...this.#replacements.values()].includes(lost) || this.#joining === lost;
     if (newcomer) {
@@ -124,7 +127,7 @@ export class Operator {
     if (this.#admit(leader, place) && this.#dismiss(leader, lost)) this.#replacements.delete(lost);
   }
 
-  /** True when the member votes. */
+  /** Takes the next step to add a member. Returns true once it is a committed voter. */
   #admit(leader: SimMember, place: SimMember): boolean {
     const { raft } = leader.member ?? { raft: null };
     if (raft === null) return false;
@@ -135,7 +138,7 @@ export class Operator {
     return false;
   }
 
-  /** True when the member is out. */
+  /** Takes the next step to remove a member. Returns true once it is removed. */
   #dismiss(leader: SimMember, place: SimMember): boolean {
     const { raft } = leader.member ?? { raft: null };
     if (raft === null) return false;
@@ -150,7 +153,7 @@ export class Operator {
     return false;
   }
 
-  /** Some other member thinks that it is in the shard. */
+  /** Returns true if another member still has this one in its membership. */
   #isKnown(place: SimMember): boolean {
     const { id } = place;
     return this.#shard
@@ -158,7 +161,7 @@ export class Operator {
       .some(({ voters, learners }) => voters.includes(id) || learners.includes(id));
   }
 
-  /** It goes on for a while, as a pod does that is to be deleted. */
+  /** Retires a member. It keeps running briefly, like a pod that is being deleted. */
   #retire(place: SimMember): void {
     place.retired = true;
     const { world } = this.#shard;
@@ -187,7 +190,7 @@ export class Operator {
     });
   }
 
-  /** Who says that it leads, of the newest term, and may change the membership. */
+  /** Returns the leader with the highest term among those that may change the membership. */
   #leader(): SimMember | null {
     const { nowMs } = this.#shard.world;
     let newest: SimMember | null = null;

@@ -1,4 +1,4 @@
-/** What simulated members are told that no seed changes. */
+/** The limits and process information of simulated members that are the same for every seed. */
 import type { MemberLimits, ProcessFacts } from '#node/shard/options.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
