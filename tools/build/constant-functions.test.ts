@@ -19,7 +19,7 @@ test.for([
     '→ 😀,function',
   ],
   ['other variables change', 'var One = class { n = 1; }; var n = 1; n += new One().n;', 2],
-] as const)('a program does what it did: %s', ([, code, expected]) => {
+] as const)('the transform preserves behavior: %s', ([, code, expected]) => {
   expect(runInNewContext(code)).toBe(expected);
   expect(runInNewContext(withConstantFunctions('one.js', code))).toBe(expected);
 });

@@ -1,12 +1,17 @@
 /**
- * Makes constants of the functions and classes of a built program.
+ * Rewrites the top-level functions and classes of a bundled program as constants, so that V8 can inline them without
+ * checks.
  *
- * A function declaration is a variable, and so is a class as the bundler writes it: compiled code looks up at each
- * call whether it still holds what was inlined. Functions move to the top, where the language puts declarations too.
+ * A function declaration is a mutable binding, and so is a class as the bundler emits it. Optimized code must therefore
+ * check at each call that the binding still holds the inlined function. Functions move to the top of the file to
+ * preserve hoisting.
  */
 import { type ESTree, parseSync } from 'rolldown/utils';
 
-/** Takes and gives a module that assigns to none of them. Throws where `code`, of the file `name`, is none. */
+/**
+ * Transforms the module `code`, which must not reassign its functions or classes. Throws an error with the file `name`
+ * if it does not parse.
+ */
 export function withConstantFunctions(name: string, code: string): string {
   const { program, errors } = parseSync(name, code);
   if (errors.length > 0) throw new Error(`${name}: ${errors[0].message}`);

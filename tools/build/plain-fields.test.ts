@@ -36,16 +36,16 @@ test.for([
      new One().run()`,
     ',true,false',
   ],
-] as const)('a program does what it did: %s', ([, code, expected]) => {
+] as const)('the transform preserves behavior: %s', ([, code, expected]) => {
   expect(resultOf(code)).toBe(expected);
   expect(resultOf(withPlainFields('one.ts', code))).toBe(expected);
 });
 
-test('no field is there before its first value', () => {
+test('field declarations without an initializer are removed', () => {
   const code = 'class One {readonly a: number;#b: string;#c = 1;}';
   expect(withPlainFields('one.ts', code)).toBe('class One {c$One = 1;}');
 });
 
-test('what is no TypeScript is refused by its name', () => {
+test('invalid TypeScript throws an error with the file name', () => {
   expect(() => withPlainFields('one.ts', 'class {')).toThrow(/^one\.ts: /);
 });

@@ -1,24 +1,25 @@
 /**
- * Gives the classes of a source file fields that V8 can know something about.
+ * Rewrites class fields so that V8 can track their types.
  *
- * A field that is declared without a value holds `undefined` until the constructor gives it one. So for V8 it may hold
- * anything, and it changes: compiled code looks at what it is, at each use. Without the declaration it is a constant of
- * one class, or a small integer. Private fields cannot go undeclared, so they become plain ones, named by class.
+ * A field declared without a value holds `undefined` until the constructor assigns it. V8 then treats it as mutable and
+ * of any type, and optimized code checks it at each use. Without the declaration, V8 sees a constant of one class, or a
+ * small integer. Private fields must be declared, so they become plain fields with the class name as a suffix.
  *
- * The type checker has seen to privacy by then. What differs: such fields show in JSON and in `Object.keys`.
+ * The type checker has already enforced privacy. The only visible difference is that these fields appear in JSON and in
+ * `Object.keys`.
  */
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
 
-/** Takes and gives TypeScript. Throws where `code`, of the file `name`, is none. */
+/** Transforms the TypeScript source `code`. Throws an error with the file `name` if it does not parse. */
 export function withPlainFields(name: string, code: string): string {
   const { program, errors } = parseSync(name, code);
   if (errors.length > 0) throw new Error(`${name}: ${errors[0].message}`);
-  /** Those that the walk is in, the innermost last. */
+  /** The enclosing classes, innermost last. */
   const classes: ESTree.Class[] = [];
   let result = '';
   let copied = 0;
   const replace = ({ start, end }: ESTree.Span, text: string): void => {
-    // a part of what is replaced already
+    // Skip nodes inside a range that has already been replaced.
     if (start < copied) return;
     result += code.slice(copied, start) + text;
     copied = end;

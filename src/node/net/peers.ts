@@ -1,13 +1,12 @@
 /**
- * Links to all other members: one each, whoever dialled.
+ * Maintains one link to every other member.
  *
- * Both sides dial while no link is up. When two links to the same member meet, one rule on both sides
- * decides which stays: of two that were dialled by the same side, or when the older has been up for a
- * while (its other end may be gone without a word), the newer; of two dialled at the same time by both,
- * the one that the smaller memberId dialled. So links do not flap and a dead one does not block; frames
- * sent in the moment of settling may be lost.
+ * Both sides dial while no link is up. If two links to the same member exist, both sides apply the same rule. The newer
+ * link wins if the same side dialed both, or if the older one has been up for a while (its peer may have died
+ * silently). If both sides dialed simultaneously, the link dialed by the smaller memberId wins. Links therefore do not
+ * flap, and a dead link does not block a new one. Frames sent while duplicates are resolved may be lost.
  *
- * A member is who its certificate and hello say it is; the addresses in `setMembers` are only hints.
+ * A member's certificate and hello establish its identity; the addresses in `setMembers` are only hints.
  */
 import { connect, type Socket } from 'node:net';
 import {
@@ -29,15 +28,15 @@ import { Target } from './target.ts';
 import type { PeerTarget } from './target.ts';
 import { secureContext, type TlsFiles, type TlsMaterial } from './tls-files.ts';
 
-/** Members speak nothing older. */
+/** The minimum TLS version between members. */
 const TLS_VERSION = 'TLSv1.3';
 
 export interface PeerLinksOptions {
   readonly self: PeerIdentity;
   readonly host: string;
-  /** 0: any free port, which the hello then names. */
+  /** With 0, any free port is used and announced in the hello. */
   readonly port: number;
-  /** null: plaintext, without proof of identity; for tests. */
+  /** Null for unauthenticated plaintext, which is intended for tests. */
   readonly tls: TlsFiles | null;
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
@@ -50,24 +49,24 @@ export interface PeerLinksOptions {
   readonly addresses?: Addresses;
 }
 
-/** What the shell tells about peer links. Called from socket events, never from within `send`. */
+/** Events of peer links. They are called from socket events, never from within `send`. */
 export interface PeerEvents {
   /** `payload` is valid only during the call. */
   frame(fromMemberId: string, type: number, payload: Uint8Array): void;
-  /** Repeated without a `linkDown` when a newer connection takes the place of an older one. */
+  /** Called again, without a `linkDown`, if a newer connection replaces an older one. */
   linkUp(identity: PeerIdentity): void;
   linkDown(memberId: string, reason: string): void;
   /**
-   * A member passes a client on to this one. Takes the connection over by `take`, and listens to it at once; or says
-   * why not. Absent: none is taken.
+   * Called when another member proxies a client to this one. The handler either calls `take` and immediately listens to
+   * the socket, or returns the reason for refusing. If absent, no proxied client is accepted.
    */
   client?(introduction: Introduction, take: () => Socket): string | null;
-  /** Someone was turned away, or turned us away. Not repeated for the same reason within a minute. */
+  /** Called when either side refuses a connection. It is not repeated for the same reason within a minute. */
   refused(address: string, reason: string): void;
 }
 
 const DIAL_TIMEOUT_MS = 2000;
-/** Connections that have not said hello yet. */
+/** The maximum number of connections that have not sent a hello yet. */
 const MAX_GREETING = 256;
 const ANOTHER_LINK = 'another link is up';
 const REPLACED = 'replaced by a newer link';
@@ -77,9 +76,9 @@ const REFUSED_REMEMBERED = 256;
 export class PeerLinks implements Peers, LinkOwner {
   /** Frames dropped because a link was down or its queue full. */
   droppedFrames = 0;
-  /** Messages for subscribers that a link had no room for. */
+  /** Pub/Sub messages dropped because a link's queue was full. */
   droppedMessages = 0;
-  /** Of links that are in the list no more. */
+  /** The traffic of closed links. */
   readonly #past = { inputBytes: 0, outputBytes: 0 };
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
@@ -91,7 +90,10 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #targets = new Map<string, Target>();
   readonly #refusedAtMs = new Map<string, number>();
   readonly #stopWatching: () => void;
-  /** Made once for each material: it takes milliseconds, and memory for each connection. */
+  /**
+   * The TLS context for dialing. It is created once per certificate change, because each context costs milliseconds and
+   * memory.
+   */
   #dialling: { readonly material: TlsMaterial; readonly context: SecureContext } | null = null;
   #self: PeerIdentity;
   #tickTimer: NodeJS.Timeout | null = null;
@@ -103,7 +105,7 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#self = options.self;
     this.#addresses = options.addresses ?? new Addresses();
     const { tls, host, port, self } = options;
-    // clients that are passed on come here, too
+    // Proxied clients also connect to a data member's peer port.
     const place = { host, port, width: self.kind === 'data' && self.link === 'peer' ? WIDE : 1 };
     if (tls === null) {
       this.#entrance = new Entrance(place, (socket) => this.#greet(socket, null));
@@ -127,16 +129,16 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#stopWatching = tls.onChange((material) => {
       server.setSecureContext(secureContext(material, TLS_VERSION));
     });
-    // a client that was passed on may have said all and wait for answers
+    // A proxied client may half-close its connection and still wait for replies.
     this.#entrance = new Entrance({ ...place, allowHalfOpen: true }, (socket) => {
       server.emit('connection', socket);
     });
   }
 
   /**
-   * Begins to accept and to dial; resolves with the port. Rejects with the system's error.
+   * Starts accepting and dialing, and resolves with the port. Rejects with the system error.
    *
-   * @param pulsePort what hellos say of it from now on; as `self` has it when left out.
+   * @param pulsePort the heartbeat port to announce in hellos; defaults to that of `self`.
    */
   async listen(pulsePort = this.#self.pulsePort): Promise<number> {
     const port = await this.#entrance.open();
@@ -149,8 +151,8 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 
   /**
-   * Replaces the members that are dialled; this member itself may be among them. Links that are up stay
-   * up, also to members that are no longer listed: they may know something that we do not.
+   * Replaces the list of members to dial, which may include this member. Existing links stay up even to unlisted
+   * members, because those members may have newer information.
    */
   setMembers(members: readonly PeerTarget[]): void {
     const wanted = new Map(members.map((member) => [`${member.shard}/${member.name}`, member]));
@@ -205,7 +207,7 @@ export class PeerLinks implements Peers, LinkOwner {
     return false;
   }
 
-  /** Closes the link to a member, which breaks the rules of what is said on it; it may come back. */
+  /** Closes the link to a member that violated the protocol. The member may reconnect. */
   drop(memberId: string, reason: string): void {
     this.#links.get(memberId)?.close(reason);
   }
@@ -215,7 +217,7 @@ export class PeerLinks implements Peers, LinkOwner {
     return [...this.#links.keys()];
   }
 
-  /** Who is at the other ends. */
+  /** The identities of the linked members. */
   get identities(): PeerIdentity[] {
     return [...this.#links.values()].flatMap(({ identity }) => identity ?? []);
   }
@@ -259,8 +261,8 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 
   /**
-   * Opens a connection of its own to a member with a link, for one client; null when there is no link. It may be used
-   * from `secureConnect` on; without certificates there is none, as nobody would believe who the client is.
+   * Opens a separate connection to a linked member for one proxied client. It is usable after `secureConnect`. Returns
+   * null if there is no link, or without TLS, because the other member could not trust the client's identity.
    */
   dialFor(memberId: string): TLSSocket | null {
     const place = this.#links.get(memberId)?.place;
@@ -272,7 +274,7 @@ export class PeerLinks implements Peers, LinkOwner {
     return this.#self.memberId;
   }
 
-  // --- the owner of its links
+  // LinkOwner implementation.
 
   client(link: Link, introduction: Uint8Array): void {
     const decoded = this.#options.tls === null ? null : decodeIntroduction(introduction);
@@ -291,8 +293,8 @@ export class PeerLinks implements Peers, LinkOwner {
   accept(link: Link, identity: PeerIdentity): string | null {
     const existing = this.#links.get(identity.memberId);
     if (existing === undefined || existing.dialled === link.dialled) return null;
-    // we dial only without a link, so what we dialled began before the existing link came up; what the
-    // other side dialled did so only if its hello is not later than connecting and greeting may take
+    // This member dials only while it has no link, so its own dial began before the existing link came up. The peer's
+    // dial did so only if its hello arrived within the connect and hello timeouts.
     const longestDialMs = 2 * (this.#options.dialTimeoutMs ?? DIAL_TIMEOUT_MS);
     const simultaneous = link.dialled || performance.now() - existing.upSinceMs < longestDialMs;
     if (!simultaneous) return null;
@@ -333,7 +335,7 @@ export class PeerLinks implements Peers, LinkOwner {
     }
   }
 
-  // --- dialling
+  // Dialing.
 
   #dialSoon(target: Target): void {
     if (this.#closed || this.#tickTimer === null || this.#isReached(target)) return;
@@ -441,11 +443,11 @@ export class PeerLinks implements Peers, LinkOwner {
     const wanted = memberUri(this.#self.clusterId);
     const uris = subjectUris(certificate.subjectaltname);
     if (uris.includes(wanted)) return undefined;
-    const error = new Error(`the certificate is for ${uris.join(', ') || 'nobody'}, not ${wanted}`);
+    const error = new Error(`the certificate is for ${uris.join(', ') || 'no URI'}, not ${wanted}`);
     return Object.assign(error, { code: 'WRONG_IDENTITY' });
   }
 
-  /** To be called when `link` is in the list no more. */
+  /** Saves the traffic counters of a link that has been removed. */
   #keepTraffic({ inputBytes, outputBytes }: Link): void {
     this.#past.inputBytes += inputBytes;
     this.#past.outputBytes += outputBytes;
@@ -465,7 +467,7 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 }
 
-/** The other side was reached and is not who it should be, as opposed to not being reached. */
+/** Returns true if the peer was reached but failed authentication, as opposed to being unreachable. */
 function isIdentityError(error: NodeJS.ErrnoException): boolean {
   const code = error.code ?? '';
   return code === 'WRONG_IDENTITY' || code.startsWith('ERR_') || /CERT|SIGNATURE/.test(code);

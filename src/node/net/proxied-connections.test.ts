@@ -1,4 +1,4 @@
-/** Clients that another member serves: two real listeners and the peer links between them, in one process. */
+/** Tests proxied client connections with two real listeners and the peer links between them, in one process. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -13,7 +13,7 @@ import { issue, makeCa, writeTls } from './testing/certificates.ts';
 import { CLUSTER, identityOf } from './testing/identity.ts';
 import { TlsFiles } from './tls-files.ts';
 
-/** Of 1 MiB each. */
+/** The number of 1 MiB blocks. */
 const BLOCKS = 48;
 const PROFILE = { user: 'alice' };
 const cleanups: (() => unknown)[] = [];
@@ -21,7 +21,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Answers each byte of a forwarded client with the same one, and keeps who he is. */
+/** Echoes the bytes of a proxied client and records its profile. */
 class Primary implements Clients {
   areTaken = true;
   readonly opened: [ClientConnection, unknown][] = [];
@@ -54,7 +54,7 @@ class Primary implements Clients {
   }
 }
 
-/** Answers `here ` at once, and has everything after the first byte `>` served by the other member. */
+/** Echoes bytes itself until the first `>`, and proxies the rest to the other member. */
 class Replica implements Clients {
   readonly events: string[] = [];
   way: Way | null = null;
@@ -182,7 +182,7 @@ for (const clientTls of [false, true]) {
   const kind = clientTls ? 'TLS' : 'plaintext';
   const seed = Date.now() % 1_000_000;
 
-  test(`every byte passes once and in order, whenever the other member takes over: ${kind} (seed ${seed})`, async () => {
+  test(`every byte arrives once and in order, wherever proxying starts: ${kind} (seed ${seed})`, async () => {
     const { primary, replica, dial } = await start(clientTls);
     const random = new Prng(seed);
     const socket = await dial();
@@ -207,7 +207,7 @@ for (const clientTls of [false, true]) {
     expect(primary.events).toEqual(['ended', 'closed']);
   });
 
-  test(`who does not read is not read for: ${kind}`, async () => {
+  test(`backpressure propagates in both directions: ${kind}`, async () => {
     const { primary, dial } = await start(clientTls);
     const block = new Uint8Array(1 << 20).fill(0x3e);
     primary.onData = (connection) => connection.pause();
@@ -217,13 +217,13 @@ for (const clientTls of [false, true]) {
     await standsStill(() => socket.writableLength);
     expect(socket.writableLength).toBeGreaterThan((BLOCKS * block.length) / 2);
     expect(primary.received).toBeLessThan(block.length);
-    // the other way
+    // Now the opposite direction.
     const [[connection]] = primary.opened;
     socket.pause();
     for (let i = 0; i < BLOCKS; i++) connection.send(block, 0, block.length);
     await standsStill(() => connection.bufferedBytes);
     expect(connection.bufferedBytes).toBeGreaterThan((BLOCKS * block.length) / 2);
-    // all goes on when they do
+    // Both directions continue once the readers resume.
     let taken = 0;
     socket.on('data', (bytes: Buffer) => {
       taken += bytes.length;
@@ -236,7 +236,7 @@ for (const clientTls of [false, true]) {
   });
 }
 
-test('a member that is told to stop has the client answered what he has sent', async () => {
+test('a stopping member still delivers the replies to commands that it has proxied', async () => {
   const { primary, listener, dial } = await start(false);
   const socket = await dial();
   const reading = readAll(socket);
@@ -253,7 +253,7 @@ test('a member that is told to stop has the client answered what he has sent', a
   await closed;
 });
 
-test('a member that takes no clients now says so, and the client keeps his connection', async () => {
+test('a member that is not the primary refuses a proxied client, whose connection stays open', async () => {
   const { primary, replica, dial } = await start(false);
   primary.areTaken = false;
   const socket = await dial();
@@ -264,7 +264,7 @@ test('a member that takes no clients now says so, and the client keeps his conne
   expect(socket.destroyed).toBe(false);
 });
 
-test('with the link to the other member its clients are gone, at both', async () => {
+test('losing the peer link closes its proxied connections on both members', async () => {
   const { primary, dial, links } = await start(false);
   const socket = await dial();
   socket.write('>');

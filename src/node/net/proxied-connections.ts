@@ -1,10 +1,11 @@
 /**
- * Clients that another member serves, at the member that they came by: each has a connection of his own to that
- * member's peer port, which begins with who he is (proxy-handshake.ts). From then on bytes pass both ways, unread.
+ * Proxies client connections to another member. Each proxied client gets its own connection to that member's peer port,
+ * which starts with the client's identity (proxy-handshake.ts). Bytes are then relayed in both directions without being
+ * parsed.
  *
- * Invariants: what the client has sent is kept until the other member has said that it takes him, so that nothing is
- * sent twice; each side is read only while little waits for the other; when one side has said all the other hears
- * that, and when one is gone the other is closed.
+ * Invariants: the client's input is held until the other member accepts the client, so nothing is sent twice; each side
+ * is read only while little output is buffered for the other; a half-close is propagated, and if one side closes, the
+ * other is closed too.
  */
 import type { TLSSocket } from 'node:tls';
 import { ByteWriter, text } from '#base/bytes.ts';
@@ -22,18 +23,18 @@ import { type HeldConnection, isHeld } from './client-socket.ts';
 import { encodeIntroduction } from './proxy-handshake.ts';
 import type { PeerLinks } from './peers.ts';
 
-/** A side is not read while more than this waits for the other. */
+/** A side is not read while more than this many bytes are buffered for the other. */
 const MOST_WAITING_BYTES = 64 * 1024;
 /**
- * Who takes nothing of what waits for him may have been given up by the member that serves him, which shows only when
- * that is read on: now and then a part more is, up to a limit.
+ * If a client does not read, the serving member may disconnect it, but this member sees that only by reading on. It
+ * therefore reads a little more at intervals, up to a limit.
  */
 const LOOK_ON_EVERY_MS = 10_000;
 const LOOK_ON_BYTES = 1024 * 1024;
 const MOST_LOOKED_ON_BYTES = 16 * 1024 * 1024;
-/** Longest time until the other member has taken the client. */
+/** The timeout for the other member to accept the client. */
 const OPENING_TIMEOUT_MS = 2000;
-/** Longest time for answers after the listener has closed. */
+/** The longest wait for replies after the listener has closed. */
 const CLOSE_TIMEOUT_MS = 10_000;
 
 export class Passages implements Forwarder {
@@ -45,7 +46,7 @@ export class Passages implements Forwarder {
   }
 
   open(client: ClientConnection, memberId: string, profile: object, events: WayEvents): Way | null {
-    invariant(isHeld(client), 'a client of this shell');
+    invariant(isHeld(client), 'the client connection comes from the network layer');
     const socket = this.#links.dialFor(memberId);
     if (socket === null) return null;
     const { remoteAddress, localAddress, tls, listener } = client;
@@ -67,7 +68,7 @@ export class Passages implements Forwarder {
     return passage;
   }
 
-  /** The link to that member is down. */
+  /** Closes all connections proxied to `memberId`, after the link to that member has gone down. */
   lost(memberId: string): void {
     for (const [passage, to] of this.#open) if (to === memberId) passage.close();
   }
@@ -78,11 +79,11 @@ class Passage implements Way {
   readonly #far: Connection;
   readonly #events: WayEvents;
   readonly #timer: NodeJS.Timeout;
-  /** What has come from the other member before the client was given over. */
+  /** Bytes received from the other member before relaying starts. */
   readonly #early = new ByteWriter();
   #state: 'opening' | 'opened' | 'passing' = 'opening';
   #reason = '';
-  /** The other member is not read while more than this waits for the client. */
+  /** The other member is not read while more than this many bytes are buffered for the client. */
   #roomForClient = MOST_WAITING_BYTES;
   #lookOnTimer: NodeJS.Timeout | null = null;
 
@@ -94,7 +95,7 @@ class Passage implements Way {
   ) {
     this.#client = client;
     this.#events = events;
-    this.#timer = setTimeout(() => this.#fail('it takes too long'), OPENING_TIMEOUT_MS);
+    this.#timer = setTimeout(() => this.#fail('timed out'), OPENING_TIMEOUT_MS);
     socket.setNoDelay(true);
     socket.on('error', (error) => {
       this.#reason ||= error.message;
@@ -123,7 +124,10 @@ class Passage implements Way {
   }
 
   take(first: Uint8Array): void {
-    invariant(this.#state === 'opened', 'a way is taken once it is open');
+    invariant(
+      this.#state === 'opened',
+      'relaying starts only once, after the connection has opened',
+    );
     this.#state = 'passing';
     const client = this.#client;
     const far = this.#far;
@@ -141,7 +145,7 @@ class Passage implements Way {
     if (this.#state === 'passing') this.#client.destroy();
   }
 
-  /** The answer to the introduction, and what may stand behind it. */
+  /** Handles the reply to the introduction and buffers any bytes that follow it. */
   #answered(bytes: Uint8Array, start: number, end: number): void {
     const early = this.#early;
     early.raw(bytes, start, end);
@@ -191,7 +195,7 @@ class Passage implements Way {
         this.#roomForClient = MOST_WAITING_BYTES;
         far.resume();
       },
-      // his last commands are still answered
+      // The client's last commands still receive replies.
       ended: () => far.finish(),
       closed: () => far.close(),
     };
@@ -210,7 +214,7 @@ class Passage implements Way {
     this.#lookOnTimer = null;
   }
 
-  /** What the client has sent is still answered, then he is closed. */
+  /** Stops reading from the client, delivers the outstanding replies, and then closes it. */
   #dismiss(): void {
     this.#client.pause();
     this.#far.finish();

@@ -1,13 +1,13 @@
 /**
- * The first frame on a connection to another member's peer port that is to serve one client: who he is, and whom he
- * is brought to. JSON, as hellos are. Whoever sends it has proved by a certificate to be a member of the cluster, so
- * it is believed.
+ * Encodes the first frame of a proxied client connection, which identifies the client and the member that should serve
+ * it. It is JSON, like the hello. The receiver trusts it, because the sender's certificate proves that it is a member
+ * of the cluster.
  */
 import { text, utf8 } from '#base/bytes.ts';
 
-/** The client's connection, as it was accepted elsewhere. */
+/** The client's connection at the proxying member. */
 export interface Origin {
-  /** memberId of the member that he came by. */
+  /** The memberId of the proxying member. */
   readonly from: string;
   readonly remoteAddress: string;
   readonly localAddress: string;
@@ -16,9 +16,9 @@ export interface Origin {
 }
 
 export interface Introduction extends Origin {
-  /** memberId of the member that is to serve him: an address may lead to another one. */
+  /** The memberId of the member that should serve the client. An address may lead to a different member. */
   readonly to: string;
-  /** What the shard tells of him; the shard at the other end reads it. */
+  /** The client's session state, which only the shard layer interprets. */
   readonly profile: unknown;
 }
 
@@ -26,7 +26,7 @@ export function encodeIntroduction(introduction: Introduction): Uint8Array {
   return utf8(JSON.stringify(introduction));
 }
 
-/** Null when it is none. */
+/** Returns null if `bytes` are not a valid introduction. */
 export function decodeIntroduction(bytes: Uint8Array): Introduction | null {
   let decoded: unknown;
   try {

@@ -1,13 +1,13 @@
 /**
- * Reads and writes of a socket without the machinery of Node's streams, which at one command a read costs a tenth
- * of all that such a command takes: bytes go to the kernel by the socket's private handle, and what a read brought
- * is handed on before the stream sees it. Everything else (errors, ends, pausing, closing) stays the stream's.
+ * Provides a fast path for socket reads and writes that bypasses Node's streams, which cost a tenth of an unpipelined
+ * command. Writes go to the kernel through the socket's private handle, and reads are delivered before the stream sees
+ * them. The stream still handles errors, end of input, pausing and closing.
  *
- * Public API has no way to do that. What is private is looked up once, here; where it is missing
- * {@link RawStream.of} gives null, and the streams do the same.
+ * Node has no public API for this. The private API is looked up once, here. If it is missing, {@link RawStream.of}
+ * returns null and callers use the stream.
  *
- * Invariants: bytes that the kernel has not taken yet are copies, or were given; after a write `onDrained` follows
- * when the last of them has been taken, unless the socket is closed.
+ * Invariants: bytes that the kernel has not accepted yet are either copies or handed over by the caller; after a write,
+ * `onDrained` is called once the last of them is accepted, unless the socket is closed.
  */
 import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -17,7 +17,7 @@ import { discardLarge } from '#base/bytes.ts';
 interface Handle {
   readonly fd: number;
   onread: (this: Handle, arrayBuffer: ArrayBuffer | undefined) => unknown;
-  /** What the stream asks before it starts or stops reading. */
+  /** The stream checks this flag before it starts or stops reading. */
   reading: boolean;
   readStart(): number;
   readStop(): number;
@@ -25,10 +25,10 @@ interface Handle {
   writeBuffer(request: WriteRequest, bytes: Uint8Array): number;
 }
 
-/** What the kernel is asked with. */
+/** A libuv write request. */
 interface WriteRequest {
   oncomplete?: (status: number) => void;
-  /** Kept from the garbage collector until it is done. */
+  /** Keeps the bytes alive until the write completes. */
   buffer?: Uint8Array | undefined;
 }
 
@@ -60,7 +60,7 @@ const binding = findBinding();
 /** Memory of a write that waits for the kernel, besides its bytes: the request, its buffer object and its callbacks. */
 export const PENDING_WRITE_BYTES = 1024;
 
-/** One socket's way around its stream. */
+/** The fast path of one socket. */
 export class RawStream {
   /** Bytes that the kernel has not taken yet. */
   pendingBytes = 0;
@@ -69,7 +69,7 @@ export class RawStream {
   readonly #binding: StreamBinding;
   readonly #socket: Socket;
   readonly #handle: Handle;
-  /** Good until the socket is destroyed: then it may be that of any file. */
+  /** Valid only until the socket is destroyed; the descriptor may then be reused for any file. */
   readonly #fd: number;
   readonly #onDrained: () => void;
 
@@ -82,12 +82,12 @@ export class RawStream {
     this.#onDrained = onDrained;
   }
 
-  /** False: this Node has not what is needed, and {@link of} gives null for every socket. */
+  /** False if this Node version lacks the private API, in which case {@link of} always returns null. */
   static get isKnown(): boolean {
     return binding !== null;
   }
 
-  /** null when this socket or this Node has not what is needed. */
+  /** Returns null if the socket or this Node version lacks the private API. */
   static of(socket: Socket, onDrained: () => void): RawStream | null {
     const handle = (socket as unknown as { _handle?: Partial<Handle> | null })._handle;
     if (binding === null || !handle) return null;
@@ -102,8 +102,8 @@ export class RawStream {
   }
 
   /**
-   * From now on each read of the socket goes into `buffer`, which may be that of many sockets, and `onBytes` is called
-   * with the number of its bytes. Pausing the socket does not stop it: {@link pause} does.
+   * Directs all future reads into `buffer`, which many sockets may share, and calls `onBytes` with the byte count. Use
+   * {@link pause} to stop reading; pausing the socket has no effect.
    */
   readInto(buffer: Uint8Array, onBytes: (bytes: Uint8Array, count: number) => void): void {
     const { streamBaseState, kReadBytesOrError } = this.#binding;
@@ -112,7 +112,7 @@ export class RawStream {
     handle.useUserBuffer(buffer);
     handle.onread = (arrayBuffer) => {
       const count = streamBaseState[kReadBytesOrError];
-      // Node does not keep the buffer from the garbage collector: this function does
+      // Node does not keep `buffer` alive; this closure does.
       return count > 0 ? onBytes(buffer, count) : byStream.call(handle, arrayBuffer);
     };
   }
@@ -128,13 +128,13 @@ export class RawStream {
     const handle = this.#handle;
     if (handle.reading || this.#socket.destroyed) return;
     handle.reading = true;
-    // an error comes as the end of the socket
+    // An error surfaces as the end of the socket.
     handle.readStart();
   }
 
   /**
-   * Sends `bytes` without a copy: they must not change until `onTaken` is called, unless true is returned. TLS takes
-   * no other write meanwhile.
+   * Sends `bytes` without copying. Returns true if the write finished immediately; otherwise `bytes` must not change
+   * until `onTaken` is called. With TLS, no other write may start meanwhile.
    */
   give(bytes: Uint8Array, onTaken: () => void): boolean {
     const found = this.#binding;
@@ -147,7 +147,10 @@ export class RawStream {
     return false;
   }
 
-  /** Sends bytes[start, end), which may be changed afterwards. Not with TLS: they go out as they are. */
+  /**
+   * Sends bytes[start, end), which the caller may change afterwards. Do not use it with TLS, because it bypasses
+   * encryption.
+   */
   write(bytes: Uint8Array, start: number, end: number): void {
     const socket = this.#socket;
     if (socket.destroyed) return;
@@ -156,12 +159,12 @@ export class RawStream {
     if (rest < end) this.writeOwned(new Uint8Array(bytes.subarray(rest, end)));
   }
 
-  /** How many of the bytes the kernel takes at once, from where they lie. */
+  /** Writes synchronously without copying, and returns the number of bytes that the kernel accepted. */
   #offer(bytes: Uint8Array, start: number, end: number): number {
     try {
       return writeSync(this.#fd, bytes, start, end - start);
     } catch {
-      // it has no room; any other error comes again with the write that follows
+      // The socket buffer is full. Any other error recurs in the following write.
       return 0;
     }
   }
@@ -176,7 +179,7 @@ export class RawStream {
     if (this.give(copy, onTaken)) discardLarge(copy);
   }
 
-  /** The kernel has not taken all of the bytes; the event loop goes on with them. */
+  /** Tracks a write that the kernel has not fully accepted, until the event loop completes it. */
   #await(request: WriteRequest, bytes: number, onTaken: () => void): void {
     this.pendingBytes += bytes;
     this.memoryBytes += bytes + PENDING_WRITE_BYTES;

@@ -1,4 +1,4 @@
-/** Messages for subscribers on their way to other members. */
+/** Tests the relaying of Pub/Sub messages to other members. */
 import { afterEach, expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { PEER_FRAME_MESSAGE } from '#node/shard/ports.ts';
@@ -47,7 +47,7 @@ async function listen(number: number, identity: Partial<PeerIdentity>): Promise<
   return { links, received, port: await links.listen() };
 }
 
-test('a message goes to the data members that take it, of every shard or of this one', async () => {
+test('a message is relayed to the data members that support it, in all shards or only in this shard', async () => {
   const sender = await listen(1, {});
   const others = {
     'same shard': await listen(2, {}),
@@ -81,14 +81,14 @@ test('a message goes to the data members that take it, of every shard or of this
   ]);
 });
 
-test('messages leave room on a link for other frames, and those without room are counted', async () => {
+test('messages leave queue space for other frames, and dropped messages are counted', async () => {
   const [sender, other] = [await listen(1, {}), await listen(2, {})];
   sender.links.setMembers([
     { name: 'member-2', shard: '0001', host: '127.0.0.1', port: other.port },
   ]);
   await expect.poll(() => sender.links.linked.length, { timeout: 20_000 }).toBe(1);
   const message = new Uint8Array(QUEUED_BYTES / 8);
-  // nothing leaves before this turn is over
+  // Nothing is written until this event-loop iteration ends.
   for (let i = 0; i < 10; i++) sender.links.relay(message, false);
   expect(sender.links.droppedMessages).toBeGreaterThan(7);
   expect(sender.links.send('0000000000000002', 99, new Uint8Array(QUEUED_BYTES / 2))).toBe(true);

@@ -1,16 +1,16 @@
 /**
- * A member that should have a link: when it is dialled next. Back-off is 50 ms to 1 s with jitter, so
- * that a member that comes back is found soon and one that stays away costs little.
+ * Schedules the dialing of one peer. The backoff is 50 ms to 1 s with jitter, so that a restarted member is found
+ * quickly and an absent one costs little.
  */
 
-/** Where a member may be found. */
+/** The address of a member. */
 export interface PeerTarget {
   readonly name: string;
   readonly shard: string;
-  /** Absent until it has said hello. */
+  /** Absent until the member has sent a hello. */
   readonly memberId?: string;
   readonly host: string;
-  /** An IP address at which it was seen last: tried first, and then in turn with what `host` leads to. */
+  /** The member's last known IP address. It is tried first, and then alternately with the addresses of `host`. */
   readonly address?: string | undefined;
   readonly port: number;
 }
@@ -35,7 +35,7 @@ export class Target {
     this.#dial = dial;
   }
 
-  /** Takes a new address; false when it changed, and the member should be dialled there. */
+  /** Updates the address. Returns false if it changed, in which case the caller should dial the member. */
   moveTo(member: PeerTarget): boolean {
     const { host, address, port } = this.member;
     const same = member.host === host && member.address === address && member.port === port;
@@ -44,7 +44,7 @@ export class Target {
     return same;
   }
 
-  /** Dials after a short random wait, unless that is under way. */
+  /** Dials after a short random delay, unless a dial is already scheduled or running. */
   dialSoon(): void {
     if (this.stopped || this.#dialling || this.#timer !== null) return;
     const waitMs = this.#waitMs * (0.5 + this.#random());
@@ -55,25 +55,25 @@ export class Target {
     }, waitMs);
   }
 
-  /** The address at which the member was seen last, every other time; else null. */
+  /** Returns the last known IP address on every second call, and null otherwise. */
   seenAt(): string | null {
     this.#triesAddress = !this.#triesAddress;
     return this.#triesAddress ? (this.member.address ?? null) : null;
   }
 
-  /** One of `addresses`: the first at first, then each in turn. */
+  /** Picks one of `addresses` in round-robin order, starting with the first. */
   choose(addresses: readonly string[]): string {
     return addresses[this.#attempts++ % addresses.length];
   }
 
-  /** The attempt came to nothing: again, later. */
+  /** Schedules a retry with backoff after a failed attempt. */
   failed(): void {
     this.#dialling = false;
     this.#waitMs = Math.min(this.#waitMs * 2, LONGEST_WAIT_MS);
     this.dialSoon();
   }
 
-  /** A link is up, whoever dialled. */
+  /** Resets the backoff once a link is up, regardless of which side dialed. */
   reached(): void {
     this.#dialling = false;
     this.#waitMs = SHORTEST_WAIT_MS;

@@ -1,27 +1,27 @@
 /**
- * Certificate, key and CA out of a directory (`tls.crt`, `tls.key`, `ca.crt`, as Kubernetes mounts a
- * Secret), read again every few seconds: new connections use new material without a restart, and a
- * half-written or wrong set never replaces a good one.
+ * Loads the certificate, key and CA from a directory (`tls.crt`, `tls.key` and `ca.crt`, as in a mounted Kubernetes
+ * Secret) and reloads them every few seconds. New connections use new certificates without a restart. A partly written
+ * or invalid set never replaces a valid one.
  */
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What the files of a directory say. */
+/** The contents of a TLS directory. */
 export interface Certificates {
   readonly cert: Buffer;
   readonly key: Buffer;
-  /** Certificates that others are checked against; null when there is no ca.crt. */
+  /** The CA certificates for verifying peers, or null if there is no ca.crt. */
   readonly ca: Buffer | null;
 }
 
 export interface TlsMaterial extends Certificates {
-  /** End of the leaf certificate, milliseconds since the Unix epoch. */
+  /** The expiry time of the leaf certificate, in milliseconds since the Unix epoch. */
   readonly notAfterMs: number;
 }
 
-/** The files of a directory cannot be used; `message` says which and why. */
+/** Thrown if the TLS files of a directory are unusable. */
 export class TlsFilesError extends Error {
   readonly code = 'TLS_FILES';
 }
@@ -29,11 +29,11 @@ export class TlsFilesError extends Error {
 export interface TlsFilesOptions {
   readonly directory: string;
   readonly reloadMs: number;
-  /** Told when changed files could not be used; the material in use stays. */
+  /** Called if changed files are unusable. The current certificates remain in use. */
   readonly onError: (error: Error) => void;
 }
 
-/** Options of a server or a client that shows these certificates and speaks nothing older than `minVersion`. */
+/** Returns the TLS options for a server or client with these certificates and the given minimum version. */
 export function secureContext(
   { cert, key, ca }: Certificates,
   minVersion: 'TLSv1.2' | 'TLSv1.3',
@@ -41,7 +41,7 @@ export function secureContext(
   return { cert, key, ...(ca === null ? {} : { ca }), minVersion };
 }
 
-/** One directory's material. Construct, `start()`, and take `current` for each new connection. */
+/** Watches one TLS directory. Call `start()`, and read `current` for each new connection. */
 export class TlsFiles {
   #current: TlsMaterial;
   #lastError = '';
@@ -49,7 +49,7 @@ export class TlsFiles {
   readonly #options: TlsFilesOptions;
   readonly #listeners = new Set<(material: TlsMaterial) => void>();
 
-  /** Reads the directory. Throws {@link TlsFilesError} when that gives no usable material. */
+  /** Reads the directory. Throws {@link TlsFilesError} if its files are unusable. */
   constructor(options: TlsFilesOptions) {
     this.#options = options;
     this.#current = readMaterial(options.directory);
@@ -59,13 +59,13 @@ export class TlsFiles {
     return this.#current;
   }
 
-  /** Calls `listener` with each later material; returns how to stop that. */
+  /** Calls `listener` after each change. Returns a function that unsubscribes. */
   onChange(listener: (material: TlsMaterial) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Begins to look for changes; the timer does not keep the process alive. */
+  /** Starts polling for changes. The timer does not keep the process alive. */
   start(): void {
     this.#timer ??= setInterval(() => this.poll(), this.#options.reloadMs).unref();
   }
@@ -75,7 +75,7 @@ export class TlsFiles {
     this.#timer = null;
   }
 
-  /** Looks for a change now; true when there was one and it is in use. */
+  /** Checks for a change now. Returns true if new certificates were loaded. */
   poll(): boolean {
     try {
       const files = readFiles(this.#options.directory);
@@ -90,7 +90,7 @@ export class TlsFiles {
     return true;
   }
 
-  /** Once for the same trouble, not every few seconds. */
+  /** Reports an error once instead of on every poll. */
   #report(error: Error): void {
     if (error.message === this.#lastError) return;
     this.#lastError = error.message;
@@ -129,7 +129,7 @@ function check(files: Certificates, directory: string): TlsMaterial {
     }
     const { cert, key, ca } = files;
     if (ca !== null) void new X509Certificate(ca);
-    // what listeners will do with it must not fail there
+    // Build a context now, so that it cannot fail later in a listener.
     createSecureContext({ cert, key, ...(ca === null ? {} : { ca }) });
     return { ...files, notAfterMs: leaf.validToDate.getTime() };
   } catch (error) {

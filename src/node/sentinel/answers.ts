@@ -1,4 +1,7 @@
-/** What SENTINEL, ROLE and INFO answer: the fields of Redis' Sentinel, as far as a shard has them. */
+/**
+ * Writes the replies to SENTINEL, ROLE and INFO on the Sentinel port, with the fields of Redis Sentinel that apply to a
+ * shard.
+ */
 import { nodeIdOf } from '#node/cluster/descriptor.ts';
 import type { ReplyWriter } from '#node/resp/reply.ts';
 import { ERRORS } from '#node/resp/errors.ts';
@@ -83,7 +86,10 @@ function masterFields(view: ShardView, master: Instance): Fields {
   ];
 }
 
-/** What is said of everyone. Nobody here pings by this protocol, so its times are 0. */
+/**
+ * Returns the fields common to all instance types. Members do not ping by the Sentinel protocol, so the ping times are
+ * 0.
+ */
 function common(name: string, { id, host, port, online }: Instance, kind: string): Fields {
   const flags = online ? kind : `s_down,${kind === 'master' ? 'o_down,' : ''}${kind},disconnected`;
   return [
@@ -127,7 +133,7 @@ export interface ServerFacts {
   readonly port: number;
 }
 
-/** @param wanted sections in lower case; none: all */
+/** @param wanted section names in lower case; empty for all sections. */
 export function infoText(view: ShardView, facts: ServerFacts, wanted: readonly string[]): string {
   const { name, master, replicas, sentinels } = view;
   const isValkey = facts.engine.name === 'valkey';

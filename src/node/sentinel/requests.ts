@@ -1,4 +1,4 @@
-/** What may be asked of a Sentinel, as its clients do: each command with its arity as Redis counts it. */
+/** Implements the commands that clients send to the Sentinel port. */
 import { fromLatin1 } from '#base/bytes.ts';
 import { nodeIdOf } from '#node/cluster/descriptor.ts';
 import { writeConfirmation } from '#node/pubsub/message.ts';
@@ -10,17 +10,17 @@ import { ABOUT_MASTER, infoText, writeAddress, writeMasters, writeRole } from '.
 import type { SentinelClient } from './sentinel-client.ts';
 
 interface Request {
-  /** With the name: exactly so many arguments, or at least so many where it is negative. */
+  /** The arity as in Redis, including the command name. A negative value is a minimum. */
   readonly arity: number;
   readonly run: (client: SentinelClient, args: Arguments) => void;
-  /** Also while the client is subscribed by RESP2. */
+  /** True if the command is allowed on a subscribed RESP2 connection. */
   readonly whileSubscribed?: true;
 }
 
-/** Those who know Redis' clients will miss none of these: all that was seen to be sent to a Sentinel. */
+/** All commands that Redis client libraries were observed to send to a Sentinel. */
 const REQUESTS: Readonly<Record<string, Request>> = {
   ping: { arity: -1, whileSubscribed: true, run: ping },
-  // whoever may connect may ask: as with the user `default` of a Redis without passwords
+  // Any password is accepted, as for the `default` user of a Redis without passwords.
   auth: { arity: -2, run: ({ reply }) => reply.ok() },
   hello: { arity: -1, run: hello },
   info: {
@@ -97,7 +97,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
 };
 const CONTAINERS = ['client', 'sentinel'];
 
-/** Is it a question about the primary, which is better answered when there is one? */
+/** Returns true if the request concerns the primary and should wait while there is none. */
 export function needsPrimary(args: Arguments): boolean {
   if (!args.equalsIgnoreCase(0, 'SENTINEL') || args.count < 2) return false;
   return !args.equalsIgnoreCase(1, 'MYID') && !args.equalsIgnoreCase(1, 'CKQUORUM');

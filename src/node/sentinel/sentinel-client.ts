@@ -1,4 +1,4 @@
-/** One connection of a Sentinel client: its requests in order, and what it is subscribed to. */
+/** Handles one client connection on the Sentinel port: its requests, in order, and its subscriptions. */
 import { Subscribed } from '#node/pubsub/subscriptions.ts';
 import type { Arguments } from '#node/resp/arguments.ts';
 import { RequestDecoder } from '#node/resp/decoder.ts';
@@ -12,7 +12,7 @@ import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { answer, needsPrimary } from './requests.ts';
 import type { Sentinel } from './sentinel.ts';
 
-/** Requests are short, and so are their answers. */
+/** The limits are low, because Sentinel requests and replies are short. */
 const LIMITS = { bulkBytes: 16 * 1024, argumentCount: 64, requestBytes: 64 * 1024 };
 /** The requests of a client that leaves more than this unread wait until it has read its replies. */
 const MOST_UNSENT_BYTES = 64 * 1024;
@@ -27,10 +27,10 @@ export class SentinelClient implements ClientHandler, MemoryUser {
   readonly reply = new ReplyWriter();
   readonly connection: ClientConnection;
   readonly sentinel: Sentinel;
-  /** As it calls itself. */
+  /** The name set by CLIENT SETNAME or HELLO. */
   name = '';
   readonly #decoder = new RequestDecoder(LIMITS);
-  /** A question that waits for a primary, and until when. */
+  /** A request that waits for a primary. `#untilMs` is its deadline. */
   #question: Arguments | null = null;
   #untilMs = 0;
   readonly #memory: MemoryShare;
@@ -78,13 +78,13 @@ export class SentinelClient implements ClientHandler, MemoryUser {
     this.sentinel.subscriptions.forget(this);
   }
 
-  /** Sends a message of a channel. */
+  /** Sends a Pub/Sub message. */
   push(message: Uint8Array): void {
     if (this.connection.bufferedBytes > MOST_UNREAD_BYTES) this.connection.destroy();
     else this.connection.send(message, 0, message.length);
   }
 
-  /** There may be a primary now, or it has taken too long. */
+  /** Answers the waiting request if there is a primary now or its deadline has passed. */
   goOn(): void {
     const question = this.#question;
     const { sentinel } = this;
@@ -135,7 +135,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
     reply.clear();
   }
 
-  /** Answers what was asked so far, and closes. */
+  /** Sends the buffered replies and closes the connection. */
   leave(): void {
     this.#send();
     this.#decoder.close();

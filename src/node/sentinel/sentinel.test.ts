@@ -1,4 +1,7 @@
-/** What Sentinel clients are told while the primary changes; test/conformance compares answers with a real Sentinel. */
+/**
+ * Tests what Sentinel clients receive while the primary changes. test/conformance compares the replies with a real
+ * Sentinel.
+ */
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
@@ -9,7 +12,7 @@ import { Sentinel } from './sentinel.ts';
 const PATIENCE_MS = 800;
 const [A, B, LOG] = ['a', 'b', 'c'].map((letter) => letter.repeat(16));
 
-/** One that keeps what it was sent. */
+/** A connection that records its output. */
 class TestConnection implements ClientConnection {
   readonly id = 1;
   readonly remoteAddress = '127.0.0.1:2';
@@ -48,7 +51,7 @@ class TestConnection implements ClientConnection {
   }
 }
 
-/** Two data members and a log member, asked at B. */
+/** A shard of two data members and a log member, with the Sentinel running on member B. */
 class Shard {
   nowMs = 0;
   primary = A;
@@ -73,7 +76,7 @@ class Shard {
     primary: () => this.primary,
   });
 
-  /** What the new primary tells of the shard. */
+  /** Sets the descriptor that the new primary publishes. */
   describe(primary: string, offline: readonly string[] = []): void {
     this.descriptor = this.#descriptor(primary, offline);
   }
@@ -124,7 +127,7 @@ class Shard {
 const ADDRESS = 'SENTINEL get-master-addr-by-name shop\n';
 const at = (name: string): string => `*2\r\n$6\r\n${name}\r\n$4\r\n6379\r\n`;
 
-test('the primary is named, and the other data member as replica and as Sentinel', () => {
+test('the primary is reported as master, and the other data member as a replica', () => {
   const { send } = new Shard().connect();
   expect(send(ADDRESS)).toBe(at('shop-a'));
   expect(send('SENTINEL replicas shop\n')).toContain('\r\nshop-b:6379\r\n');
@@ -132,7 +135,7 @@ test('the primary is named, and the other data member as replica and as Sentinel
   expect(send('SENTINEL ckquorum shop\n')).toMatch(/^\+OK 3 usable/);
 });
 
-test('a question waits for the next primary, and what was sent behind it too', () => {
+test('a request waits for the next primary, and so do the requests behind it', () => {
   const shard = new Shard();
   const { connection, send } = shard.connect();
   shard.primary = '';
@@ -142,14 +145,14 @@ test('a question waits for the next primary, and what was sent behind it too', (
   expect(send('PING x\n')).toBe('');
   shard.tick();
   expect(connection.take()).toBe('');
-  // before the new primary has described the shard
+  // The new primary has not published its descriptor yet.
   shard.primary = B;
   shard.tick();
   expect(connection.take()).toBe(`${at('shop-b')}+PONG\r\n$1\r\nx\r\n`);
   expect(connection.paused).toBe(false);
 });
 
-test('it waits no longer than clients are patient; then nobody is named, and the last primary as down', () => {
+test('after the timeout, no address is returned and the last primary is reported as down', () => {
   const shard = new Shard();
   const { connection, send } = shard.connect();
   shard.primary = '';
@@ -164,7 +167,7 @@ test('it waits no longer than clients are patient; then nobody is named, and the
   expect(connection.take()).toContain('\r\ns_down,o_down,master,disconnected\r\n');
 });
 
-test('subscribers are told of another primary, when those who ask have their answers', () => {
+test('subscribers are notified of a new primary after a delay, if they are still subscribed', () => {
   const shard = new Shard();
   const one = shard.connect();
   const other = shard.connect();
@@ -189,7 +192,7 @@ test('subscribers are told of another primary, when those who ask have their ans
   expect(late.connection.take() + gone.connection.take()).toBe('');
 });
 
-test('and of replicas that go and come back', () => {
+test('subscribers are notified when a replica goes down and comes back', () => {
   const shard = new Shard();
   shard.primary = B;
   shard.describe(B);
@@ -207,7 +210,7 @@ test('and of replicas that go and come back', () => {
   expect(connection.take()).toContain('-sdown\r\n');
 });
 
-test('subscriptions have a limit, and whoever does not read is closed', () => {
+test('subscriptions are limited, and a subscriber that does not read is disconnected', () => {
   const shard = new Shard();
   const { client, connection, send } = shard.connect();
   expect(send('SUBSCRIBE a b c d e f\n')).toMatch(/^-ERR too many subscriptions/);
@@ -221,7 +224,7 @@ test('subscriptions have a limit, and whoever does not read is closed', () => {
   expect(shard.sentinel.subscriptions.bytes).toBe(0);
 });
 
-test('QUIT and nonsense end the connection', () => {
+test('QUIT and a protocol error close the connection', () => {
   const shard = new Shard();
   const one = shard.connect();
   expect(one.send('QUIT\nPING\n')).toBe('+OK\r\n');

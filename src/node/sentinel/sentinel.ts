@@ -1,9 +1,9 @@
 /**
- * Answers clients of Redis Sentinel: who the primary is, and that it has changed. Everybody may ask, with any password
- * or none: there is nothing to hear but where members are.
+ * Emulates Redis Sentinel: reports the primary's address and notifies subscribers when it changes. Any client may
+ * connect, with any password or none, because only member addresses are exposed.
  *
- * While there is no primary, questions wait for the next one, for `patienceMs` at most. So a client that asks during a
- * failover is sent to the right place at once.
+ * While there is no primary, requests wait for the next one for up to `patienceMs`. A client that asks during a
+ * failover therefore gets the new primary's address in its first reply.
  */
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
@@ -17,23 +17,24 @@ import { SentinelClient } from './sentinel-client.ts';
 import { eventsBetween, type ShardView, viewOf } from './shard-view.ts';
 
 export interface SentinelOptions {
-  /** What clients call the primary: the name of the cluster. */
+  /** The master name that clients use, which is the cluster's name. */
   readonly name: string;
   readonly facts: ServerFacts;
   readonly clock: Clock;
   readonly patienceMs: number;
-  /** What subscriptions of all clients together may take. */
+  /** The memory limit for the subscriptions of all clients together. */
   readonly maxSubscriptionBytes: number;
   /** The member's account of client memory. */
   readonly clientMemory: ClientMemory;
   readonly descriptor: () => ShardDescriptor;
-  /** memberId of the primary; '' while this member knows of none. */
+  /** Returns the memberId of the primary, or '' if this member knows of none. */
   readonly primary: () => string;
 }
 
 /**
- * Clients that lost their connection have another one by then, and are not disturbed on the way: ioredis gives up for
- * good when it is told while it asks. Who subscribes meanwhile knows the new primary already, and is not told.
+ * The delay before subscribers are notified. It lets disconnected clients reconnect first, because ioredis gives up
+ * permanently if a notification arrives during its lookup. A client that subscribes in the meantime already knows the
+ * new primary and is not notified.
  */
 const TELL_AFTER_MS = 500;
 /** Deferred clients that continue at each tick. */
@@ -50,12 +51,12 @@ interface News {
 export class Sentinel implements Clients {
   readonly options: SentinelOptions;
   readonly subscriptions = new Subscriptions<SentinelClient>();
-  /** Whose question waits for a primary. */
+  /** Clients whose request waits for a primary. */
   readonly waiting = new Set<SentinelClient>();
   /** Clients with more requests than are answered in one go, in the order in which they continue. */
   readonly deferred = new Set<SentinelClient>();
   view: ShardView;
-  /** What subscribers have heard of, or will have when they have the news. */
+  /** The last view for which notifications were queued. */
   #told: ShardView;
   readonly #news: News[] = [];
   #descriptor: ShardDescriptor;
@@ -73,7 +74,7 @@ export class Sentinel implements Clients {
     return new SentinelClient(this, connection);
   }
 
-  /** To be called often: looks who is primary, and tells. */
+  /** Detects changes of the primary, resumes waiting clients and sends due notifications. Call it frequently. */
   tick(): void {
     const { options } = this;
     const descriptor = options.descriptor();
@@ -107,7 +108,7 @@ export class Sentinel implements Clients {
     return viewOf(name, this.#descriptor, facts.self, this.#primary);
   }
 
-  /** Notes who is to hear of what has changed. */
+  /** Queues notifications of the changes for the current subscribers. */
   #tell(): void {
     const events = eventsBetween(this.#told, this.view);
     this.#told = this.view;

@@ -1,6 +1,6 @@
 /**
- * A shard as a Sentinel would see it: one master under the cluster's name, its replicas, and the Sentinels that watch
- * them, which here are the data members themselves.
+ * Describes a shard in Sentinel terms: one master with the cluster's name, its replicas, and the Sentinels, which are
+ * the data members themselves.
  */
 import {
   CLIENT_LISTENER,
@@ -21,22 +21,22 @@ export interface Instance {
 }
 
 export interface ShardView {
-  /** What clients call the master. */
+  /** The master name that clients use. */
   readonly name: string;
   readonly epoch: number;
-  /** Online while it is primary; else who was the last one. Null before the first. */
+  /** The primary or, marked as offline, the last primary. Null if there has never been one. */
   readonly master: Instance | null;
   readonly replicas: readonly Instance[];
-  /** All but the member that is asked. */
+  /** All Sentinels except this member. */
   readonly sentinels: readonly Instance[];
-  /** How many members must agree on a new primary, and how many are there. */
+  /** The number of voters needed to elect a primary. `usable` is the number that are online. */
   readonly quorum: number;
   readonly usable: number;
 }
 
 /**
- * @param self memberId of the member that is asked
- * @param primary memberId; '' while there is none. The descriptor may still be the one of the primary before.
+ * @param self the memberId of this member.
+ * @param primary the primary's memberId, or '' if there is none. `descriptor` may still be from the previous primary.
  */
 export function viewOf(
   name: string,
@@ -70,7 +70,7 @@ export function viewOf(
   };
 }
 
-/** What a Sentinel would publish, as pairs of channel and message, when `before` became `now`. */
+/** Returns the [channel, message] pairs that a Sentinel would publish for the change from `before` to `now`. */
 export function eventsBetween(before: ShardView, now: ShardView): [string, string][] {
   const { name, master, replicas } = now;
   const old = before.master;

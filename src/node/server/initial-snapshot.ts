@@ -1,12 +1,12 @@
 /**
- * What a shard is to begin with: a snapshot file that is brought to each of its first voters while they belong to no
- * shard yet. It waits in a folder of its own until a bootstrap record names it (`storage.ts` then puts it where the
- * log begins after it).
+ * Receives and stores a shard's initial snapshot, which is uploaded to each first voter before the shard is formed. The
+ * file stays in its own folder until a bootstrap record names it; `storage.ts` then installs it as the start of the
+ * log.
  *
- *   pieces, in order → checked as they come, written aside → whole: durable under its name → held
+ *     pieces arrive in order → verified and written to a temporary file → synced and renamed → held
  *
- * Invariants: what is held was checked to its end, is durable, and is for this very member; whoever brings another one
- * takes away what was there before. Until then nothing but this folder has changed.
+ * Invariants: a held snapshot is fully verified, durable, and addressed to this member; a new upload deletes the
+ * previous one. Nothing outside this folder changes before the shard is formed.
  */
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { invariant } from '#base/invariant.ts';
@@ -28,22 +28,22 @@ import type { FrameSink } from '#node/log/snapshot/sink.ts';
 import { SEED_INDEX, SEED_TERM, type SnapshotHead, TRAILER_BYTES } from '#node/snapshot/format.ts';
 import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#node/snapshot/reader.ts';
 
-/** Checked in one go: some milliseconds, on a member that serves nobody. */
+/** Bytes verified in one step. That takes a few milliseconds, on a member that serves no clients yet. */
 const SLICE_BYTES = 256 << 10;
-/** Taken and not on disk yet, above which who brings more has to wait. */
+/** The upload waits while more than this many bytes are not on disk yet. */
 const MOST_PENDING_BYTES = 8 << 20;
 const DISK_PAUSE_MS = 5;
 
 export interface SeedOptions {
-  /** Where it waits, and how it is written. */
+  /** The folder and write options of the snapshot. */
   readonly storage: SnapshotOptions;
   readonly memberId: string;
-  /** '' when the member does not know it. */
+  /** '' if the member does not know its cluster ID yet. */
   readonly clusterId: string;
   readonly shard: string;
 }
 
-/** A file that is being brought. */
+/** An upload in progress. */
 interface Incoming {
   readonly reader: SnapshotReader;
   readonly sink: FrameSink;
@@ -61,12 +61,12 @@ export class Seeds implements SeedKeeper {
   readonly #files: SnapshotDirectory;
   #held: Held | null;
   #incoming: Incoming | null = null;
-  /** Why the last one that was whole could not be kept; told once. */
+  /** The reason why the last complete upload could not be stored. It is reported once. */
   #failure = '';
-  /** Pieces are taken one after the other. */
+  /** Serializes the processing of pieces. */
   #taking: Promise<unknown> = Promise.resolve();
 
-  /** Throws the system's error, or for want of a key. */
+  /** Throws a system error, or an error if an encryption key is missing. */
   constructor(options: SeedOptions) {
     this.#options = options;
     this.#files = openSnapshots(options.storage);
@@ -96,7 +96,7 @@ export class Seeds implements SeedKeeper {
     const have = incoming?.sizeBytes ?? this.#held?.sizeBytes ?? 0;
     if (have !== sizeBytes) return wrongOffset(have);
     if (incoming === null) {
-      invariant(this.#held !== null, 'what has bytes is held or comes');
+      invariant(this.#held !== null, 'a nonzero size belongs to a held or an incoming snapshot');
       const { digest, records } = this.#held;
       return { ok: { digest, records } };
     }
@@ -107,20 +107,22 @@ export class Seeds implements SeedKeeper {
     return { ok: { checkedBytes: sizeBytes } };
   }
 
-  /** Why a member that has this record may not begin; null when it holds what the record names. */
+  /** Returns null if this member holds the snapshot that `record` names, or else the reason why it cannot start. */
   misfit(record: BootstrapRecord): string | null {
     const held = this.#held;
     const wanted = record.seed?.digest ?? '';
-    if (held === null) return `nothing is held here, and the shard begins with ${wanted}`;
-    if (held.digest !== wanted) return `${held.digest} is held here, not ${wanted}`;
+    if (held === null)
+      return `this member has no initial snapshot, but the shard requires ${wanted}`;
+    if (held.digest !== wanted)
+      return `this member has initial snapshot ${held.digest}, not ${wanted}`;
     const voters = new Set(record.voters.map(({ memberId }) => memberId));
     const same = voters.size === held.voters.length && held.voters.every((id) => voters.has(id));
     return same && held.clusterId === record.clusterId
       ? null
-      : 'what is held here is for other members';
+      : 'the initial snapshot on this member is for other members';
   }
 
-  /** Lets go of the folder, in which what is held stays. */
+  /** Closes the folder. A held snapshot stays on disk. */
   async close(): Promise<void> {
     this.#incoming = null;
     await this.#files.close();
@@ -165,7 +167,7 @@ export class Seeds implements SeedKeeper {
     if (this.#incoming === incoming) this.#incoming = null;
   }
 
-  /** Reads on; what is wrong with the file, which is given up then. */
+  /** Runs `read` and validates the header. On failure, discards the upload and returns the refusal. */
   #check(incoming: Incoming, read: () => void): { readonly refusal: Refusal } | null {
     let message: string | null = null;
     try {
@@ -181,21 +183,25 @@ export class Seeds implements SeedKeeper {
     return { refusal: { status: 400, error: 'BadSeed', message } };
   }
 
-  /** What is in the way of a shard that begins with a file of this head. */
+  /** Returns the reason why a snapshot with this header cannot be this member's initial snapshot, or null. */
   #unfit(head: SnapshotHead): string | null {
     const { clusterId, shard, memberId } = this.#options;
     const { membership, settings, ownership } = head;
     if (clusterId !== '' && head.clusterId !== clusterId) {
-      return `this is for the cluster ${head.clusterId}, not ${clusterId}`;
+      return `the initial snapshot is for cluster ${head.clusterId}, not ${clusterId}`;
     }
-    if (head.shard !== shard) return `this is for shard ${head.shard}, not ${shard}`;
-    if (!membership.voters.includes(memberId)) return `this is not for ${memberId}`;
+    if (head.shard !== shard)
+      return `the initial snapshot is for shard ${head.shard}, not ${shard}`;
+    if (!membership.voters.includes(memberId))
+      return `the initial snapshot is not for member ${memberId}`;
     const first = head.index === SEED_INDEX && head.term === SEED_TERM && head.configIndex === 0;
     const bare = membership.learners.length + settings.length + ownership.length === 0;
-    return first && bare ? null : 'this is a snapshot of a log, and no shard can begin with it';
+    return first && bare
+      ? null
+      : 'the file is a snapshot of a running shard, not an initial snapshot';
   }
 
-  /** Makes the file durable; what is wrong with it when it is not whole. */
+  /** Starts making the file durable. Returns a refusal if the file is incomplete or corrupt. */
   #publish(incoming: Incoming): { readonly refusal: Refusal } | null {
     const { reader, sink, sizeBytes } = incoming;
     let content: Seed = { digest: '', records: 0 };
@@ -204,7 +210,7 @@ export class Seeds implements SeedKeeper {
     });
     if (damage !== null) return damage;
     const { head } = reader;
-    invariant(head !== null, 'what is whole has a head');
+    invariant(head !== null, 'a complete snapshot has a header');
     const { clusterId, membership } = head;
     incoming.state = 'publishing';
     sink.publish((error) => {
@@ -218,7 +224,7 @@ export class Seeds implements SeedKeeper {
     return null;
   }
 
-  /** What was held before this start. */
+  /** Returns the snapshot that was stored before this process started, if it is usable. */
   #find(): Held | null {
     const file = this.#files.files.at(-1);
     if (file === undefined) return null;
@@ -246,6 +252,6 @@ export class Seeds implements SeedKeeper {
 }
 
 function wrongOffset(offset: number): { readonly refusal: Refusal } {
-  const message = `${offset} bytes are here`;
+  const message = `wrong offset: ${offset} bytes have been received`;
   return { refusal: { status: 409, error: 'WrongOffset', message, details: { offset } } };
 }

@@ -1,4 +1,7 @@
-/** Runs a member in the event loop: ticks, a turn after clients' input, a reaction after peers' and the disk's. */
+/**
+ * Schedules a member's work on the Node event loop: `tick` on a timer, `turn` after client input, and `react` after
+ * peer input or disk completions.
+ */
 import type { Clock } from '#base/clock.ts';
 import type { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
@@ -7,11 +10,11 @@ import { Pace } from '#node/shard/tick-interval.ts';
 export interface LoopOptions {
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
-  /** Null while there is none; ticks end then. */
+  /** Returns the member, or null if there is none, which stops the ticks. */
   readonly member: () => Member | null;
-  /** After the tick that began at this monotonic time. */
+  /** Called after each tick with the monotonic time at which it began. */
   readonly ticked: (member: Member, nowMs: number) => void;
-  /** The shard has other slots than before a reaction. */
+  /** Called if `react` has changed the shard's slots. */
   readonly slotsChanged: (member: Member) => void;
 }
 
@@ -27,12 +30,12 @@ export class Loop {
     this.#pace = new Pace(options.electionTimeoutMs);
   }
 
-  /** There is a member from now on. */
+  /** Starts ticking. The member must exist. */
   start(): void {
     this.#tickAfter(TICK_MS);
   }
 
-  /** A turn follows when all input of this round of the event loop is read. */
+  /** Schedules `turn` for when all input of this event-loop iteration has been read. */
   wake(): void {
     if (this.#turnScheduled) return;
     if (this.#pace.stir()) this.#tickAfter(TICK_MS);
@@ -40,7 +43,7 @@ export class Loop {
     setImmediate(this.#turn);
   }
 
-  /** A reaction follows before more input is read. */
+  /** Schedules `react` to run before more input is read. */
   wakeAtOnce(): void {
     if (this.#reactionScheduled) return;
     this.#reactionScheduled = true;
@@ -60,7 +63,7 @@ export class Loop {
     member.tick();
     ticked(member, nowMs);
     const restMs = this.#pace.next(member, clock.monotonicMs());
-    // timers count whole milliseconds: one that ends just before something is due is followed by another
+    // Round up, because timers count whole milliseconds and one that fires slightly early would need a second timer.
     this.#tickAfter(restMs > TICK_MS ? Math.ceil(restMs) + 1 : restMs);
   };
 

@@ -1,6 +1,6 @@
 /**
- * What scripts need of the process: the interpreter, lua.wasm, which src/node/lua/build.ts makes, hashes and the log.
- * Wiring, like `node.ts`.
+ * Provides the process-level dependencies of Lua scripts: the interpreter (lua.wasm, built by src/node/lua/build.ts),
+ * SHA-1 and logging.
  */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -9,15 +9,15 @@ import type { Logger } from 'pino';
 import type { LuaParts } from '#node/session/host.ts';
 import { collectGarbage } from './gc-monitor.ts';
 
-/** By the levels of redis.log. */
+/** The log level for each level of redis.log. */
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
 
 type LuaProgram =
   | { readonly program: WebAssembly.Module }
-  /** Why there are no scripts, as the end of a sentence. */
+  /** `reason` explains why scripts are unavailable. */
   | { readonly program: null; readonly reason: string };
 
-/** Takes some milliseconds and is the same each time: keep what it gives. */
+/** Loads and compiles the interpreter. This takes a few milliseconds, so cache the result. */
 function loadLuaProgram(): LuaProgram {
   const path = fileURLToPath(import.meta.resolve('#node/lua/lua.wasm'));
   let bytes: Uint8Array<ArrayBuffer>;
@@ -29,18 +29,18 @@ function loadLuaProgram(): LuaProgram {
   return { program: new WebAssembly.Module(bytes) };
 }
 
-/** The interpreter is read when the first script comes. */
+/** The interpreter is loaded when the first script runs. */
 export function luaParts(log: Logger): LuaParts {
   let loaded: LuaProgram | null = null;
   return {
     get program() {
       if (loaded !== null) return loaded.program;
       loaded = loadLuaProgram();
-      if (loaded.program === null) log.error({ reason: loaded.reason }, 'no scripts can run');
+      if (loaded.program === null) log.error({ reason: loaded.reason }, 'scripts are unavailable');
       return loaded.program;
     },
     collectGarbage,
     sha1: (bytes) => hash('sha1', bytes),
-    log: (level, text) => log[LEVELS[level] ?? 'info']({ text }, 'a script says'),
+    log: (level, text) => log[LEVELS[level] ?? 'info']({ text }, 'script log message'),
   };
 }

@@ -1,8 +1,8 @@
 /**
- * The node: wires the pure member to log, sockets and admin API. Nothing is decided here.
+ * Connects the member's pure state machine to the log, the sockets and the admin API. This file contains only wiring.
  *
- * A disk starts unformed: it has a memberId, answers the admin API, and waits for the bootstrap record of its
- * shard. From then on the member runs for as long as the process does.
+ * A node with an empty disk is unformed: it has a memberId, serves the admin API, and waits for its shard's bootstrap
+ * record. After that, the member runs until the process exits.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -50,7 +50,7 @@ import { Seeds } from './initial-snapshot.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
 
-/** Time for an answer to leave before the process ends. */
+/** The delay that lets a response be sent before the process exits. */
 const FAREWELL_MS = 100;
 
 const clock: Clock = {
@@ -58,18 +58,18 @@ const clock: Clock = {
   wallMs: () => Date.now(),
 };
 
-/** The member was removed from its shard; not a fault, but it has to start again. */
+/** The member was removed from its shard. This is not a fault, but the process must restart. */
 class SetAsideError extends Error {
   readonly code = 'SET_ASIDE';
 
   constructor(memberId: string) {
     super(
-      `the shard goes on without ${memberId}: its log is set aside, and this disk starts anew under another memberId`,
+      `member ${memberId} was removed from its shard; archiving its log and restarting with a new memberId`,
     );
   }
 }
 
-/** What ends the process from outside the flow of calls. */
+/** Exits the process after a fatal error in an asynchronous callback. */
 export type Fatal = (error: unknown, what: string) => never;
 
 export class Node implements NodeFacts {
@@ -177,13 +177,13 @@ export class Node implements NodeFacts {
         host: options.metricsHost,
         port: options.metricsPort,
         livenessSilenceMs: options.livenessSilenceMs,
-        onError: (error) => fatal(error, 'there are no probes any more'),
+        onError: (error) => fatal(error, 'the probe server failed'),
       },
       { ready: () => this.#readiness(), metrics: () => metrics.text() },
     );
   }
 
-  // NodeFacts
+  // NodeFacts implementation.
 
   get record(): BootstrapRecord | null {
     return this.#identity.record;
@@ -227,9 +227,9 @@ export class Node implements NodeFacts {
     return clock.monotonicMs();
   }
 
-  /** For one of the first voters and for one that joins: the record says which. */
+  /** Starts the member from a bootstrap record, which shows whether it is a first voter or joins later. */
   async form(record: BootstrapRecord): Promise<void> {
-    // the log first: a record without a log then means a log that was lost
+    // Create the log first, so that a record without a log always means that the log was lost.
     let opened = await this.#storage.open();
     this.#identity.form(record);
     this.#logger.info({ clusterId: record.clusterId, shard: record.shard }, 'shard formed');
@@ -241,14 +241,14 @@ export class Node implements NodeFacts {
       try {
         opened = await this.#storage.beginAfterSeed();
       } catch (error) {
-        // the next start goes on from here
-        this.#fatal(error, 'the shard cannot begin with what it was given');
+        // The next start resumes from this step.
+        this.#fatal(error, 'could not install the initial snapshot');
       }
     }
     await this.#startMember(record, opened);
   }
 
-  /** The first voters hold what their shard begins with; who joins later gets it as a snapshot. */
+  /** Only the first voters hold the initial snapshot. Members that join later receive a regular snapshot. */
   #isSeeded({ seed, voters }: BootstrapRecord): boolean {
     return seed !== undefined && voters.some(({ memberId }) => memberId === this.memberId);
   }
@@ -263,9 +263,12 @@ export class Node implements NodeFacts {
 
   setAside(): void {
     this.#identity.setAside();
-    // nothing more is done under the old memberId; the next start has a new one
+    // Stop acting under the old memberId. The next start creates a new one.
     this.member = null;
-    setTimeout(() => this.#fatal(new SetAsideError(this.memberId), 'starting anew'), FAREWELL_MS);
+    setTimeout(
+      () => this.#fatal(new SetAsideError(this.memberId), 'restarting as a new member'),
+      FAREWELL_MS,
+    );
   }
 
   keepPeers(peers: readonly PeerHint[]): Promise<void> {
@@ -274,13 +277,13 @@ export class Node implements NodeFacts {
     return Promise.resolve();
   }
 
-  // Life
+  // Lifecycle.
 
   async start(): Promise<void> {
     await Promise.all([this.#probes.start(), this.#neighbours.listen()]);
     this.#clientTls?.start();
     this.#peerTls?.start();
-    // a bootstrap that arrives from here on starts the member itself
+    // Read the record first: a bootstrap request that arrives after this starts the member itself.
     const { record } = this;
     await this.#admin.listen();
     this.#logger.info({ memberId: this.memberId, formed: record !== null }, 'node started');
@@ -290,7 +293,7 @@ export class Node implements NodeFacts {
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#reportDamage(error);
-      // other members count a voter with an open link as present, and would refuse a recovery
+      // Other members count a voter with an open link as present, and would refuse a recovery.
       this.#neighbours.links.close();
     }
   }
@@ -301,7 +304,10 @@ export class Node implements NodeFacts {
     this.#logger.error({ code, reason: message }, 'the data of this member is damaged');
   }
 
-  /** SIGTERM: hand over, say goodbye by redirects, close, sync. */
+  /**
+   * Shuts down gracefully: switches over, redirects clients during the grace period, closes connections and syncs the
+   * log.
+   */
   async stop(signal: string): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -314,7 +320,7 @@ export class Node implements NodeFacts {
         target: '',
         timeoutMs: this.#options.handOverTimeoutMs,
       });
-      this.#logger.info({ result }, 'handed over');
+      this.#logger.info({ result }, 'switchover before shutdown ended');
     }
     if ((member?.host.sessions.size ?? 0) > 0) await delay(this.#options.farewellMs);
     await Promise.all([this.#clients?.close(), this.#sentinel?.close()]);
@@ -382,13 +388,13 @@ export class Node implements NodeFacts {
     await this.#sentinel.listen();
   }
 
-  /** Null: the command thread has all sockets itself. */
+  /** Creates the I/O thread pool, or returns null if the command thread handles all sockets. */
   #porters(): Porters | null {
     const { ioThreads, clientAuth } = this.#options;
     const wanted = portersBy(ioThreads, availableParallelism());
     if (wanted === null) return null;
     const onDied = (reason: string): void =>
-      this.#logger.error({ reason }, 'a thread died; its clients were cut off');
+      this.#logger.error({ reason }, 'an I/O thread died; its clients were disconnected');
     const count =
       ioThreads > 0 ? wanted.count : Math.min(wanted.count, affordableIoThreads(this.#options));
     if (count === 0) return null;
@@ -411,7 +417,7 @@ export class Node implements NodeFacts {
         };
         clientMemory.freeBytes = clientMemory.measureFreeBytes();
       },
-      // clients of slots that have come wait at the former owner until it knows
+      // Publish immediately, because clients of imported slots wait at the source shard until it learns the new owner.
       slotsChanged: ({ raft }) => this.#neighbours.publish(raft, clock.monotonicMs()),
     });
   }
@@ -423,15 +429,16 @@ export class Node implements NodeFacts {
       if (error instanceof InvariantError || error instanceof LogCorruptionError) throw error;
       this.#logger.error(
         { memberId: from, frameType, reason: (error as Error).message },
-        'bad frame',
+        'could not process a peer frame',
       );
     }
   }
 
   /**
-   * Kubernetes takes this for two things: whom Services lead clients to, and who counts for a disruption budget. A
-   * voter with a full disk must not count, or a drain would take one that the majority needs. A primary is ready all
-   * the same, for clients that read and delete keys. That costs no write: while it has no room, its shard takes none.
+   * Kubernetes uses readiness both to route Service traffic and to count pods for a disruption budget. A voter with a
+   * full disk must not count, or a drain could evict a voter that the majority needs. A primary with a full disk stays
+   * ready, so that clients can read and delete keys. That loses no write availability, because the shard accepts no
+   * writes while the primary's disk is full.
    */
   #readiness(): { ready: boolean; reason: string } {
     const { member } = this;
@@ -547,12 +554,16 @@ export class Node implements NodeFacts {
     return new TlsFiles({
       directory,
       reloadMs: this.#options.tlsReloadMs,
-      onError: (error) => this.#logger.error({ directory, reason: error.message }, 'bad TLS files'),
+      onError: (error) =>
+        this.#logger.error(
+          { directory, reason: error.message },
+          'could not reload the TLS files; keeping the current certificates',
+        ),
     });
   }
 }
 
-/** Stops this thread, as one slow command would. */
+/** Blocks this thread, as a slow command would. */
 function stall(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
 }
@@ -561,7 +572,7 @@ function delay(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Where a listener is reached from this machine. */
+/** Returns the address at which a listener on `host` is reachable from this machine. */
 function reachableAt(host: string): string {
   return ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
 }

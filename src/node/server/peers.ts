@@ -1,6 +1,6 @@
 /**
- * A member's view of the others: links to them, what gossip says of all shards, and where the members of
- * its own shard are. Wiring of rooms, like `node.ts`; nothing here decides anything that safety depends on.
+ * Wires up a member's communication with its peers: peer links, heartbeats, gossip about all shards, and the directory
+ * of its own shard's members. No safety decision is made here.
  */
 import { randomInt } from 'node:crypto';
 import type { Logger } from 'pino';
@@ -28,24 +28,24 @@ type Reachable = Pick<PeerHint, 'name' | 'host' | 'address' | 'peerPort'> & {
   readonly shard?: string;
 };
 
-/** A pulse is heard so often before anyone would stand: a thread that does nothing else is seldom late. */
+/** Heartbeats per election timeout. Four are enough, because a dedicated thread is rarely late. */
 const PULSES_IN_TIMEOUT = 4;
-/** Members asked for news in each gossip interval. */
+/** The number of members that receive a gossip digest in each interval. */
 const GOSSIP_FANOUT = 3;
 
 export interface NeighboursOptions {
   readonly self: PeerIdentity;
   readonly options: Options;
   readonly tls: TlsFiles | null;
-  /** There is news of some shard. */
+  /** Called when gossip has changed the slot map. */
   readonly mapChanged: () => void;
   readonly clientTls: boolean;
   readonly log: Logger;
-  /** What runs on the pulse's thread besides. */
+  /** Returns the probe server's setup, which also runs on the heartbeat thread. */
   readonly guest: () => PulseGuest;
-  /** A frame that is not gossip. */
+  /** Called for each frame that is not gossip. */
   readonly frame: (fromMemberId: string, frameType: number, payload: Uint8Array) => void;
-  /** A member passes a client on to this one: see {@link PeerEvents.client}. */
+  /** Called when another member proxies a client to this one; see {@link PeerEvents.client}. */
   readonly client: NonNullable<PeerEvents['client']>;
   /** The link to a member is down. */
   readonly lost: (memberId: string) => void;
@@ -53,18 +53,18 @@ export interface NeighboursOptions {
 
 export class Neighbours {
   readonly links: PeerLinks;
-  /** Clients here whom other members serve. */
+  /** The clients that this member proxies to other members. */
   readonly passages: Passages;
   readonly pulse: PulseThread;
   readonly map = new SlotMap();
   readonly #options: NeighboursOptions;
   readonly #gossip: Gossip;
-  /** What the pulse was last told of: the directory's revision, and the membership. */
+  /** The directory revision and the membership that were last sent to the heartbeat thread. */
   #pulsesRevision = 0;
   #pulsesMembership: Membership | null = null;
   #record: BootstrapRecord | null = null;
   #directory: Directory | null = null;
-  /** Where members of this shard are dialled, by name. */
+  /** The addresses of this shard's members, by name. */
   readonly #places = new Map<string, Pick<PeerTarget, 'host' | 'address'>>();
 
   constructor(given: NeighboursOptions) {
@@ -108,20 +108,20 @@ export class Neighbours {
     });
   }
 
-  /** Begins to accept and to dial. Rejects with the system's error. */
+  /** Starts accepting and dialing. Rejects with the system error. */
   async listen(): Promise<void> {
     await this.links.listen(await this.pulse.start());
   }
 
   async close(): Promise<void> {
-    // first, so that nobody takes this member for alive that hears no more of its core
+    // Stop the heartbeats first, so that no peer considers this member alive after its Raft core is disconnected.
     await this.pulse.close();
     this.links.close();
   }
 
   /**
-   * The shard is formed: its members are known from the record, and better from hints and hellos. Returns where
-   * they are looked up.
+   * Creates and returns the member directory once the shard is formed. Hints and hellos override the addresses in the
+   * bootstrap record.
    */
   formed(record: BootstrapRecord, ownership: Ownership, hints: readonly PeerHint[]): Directory {
     const { self, options, clientTls } = this.#options;
@@ -133,7 +133,7 @@ export class Neighbours {
       offlineMs: options.electionTimeoutMs * 4,
     });
     this.#directory = directory;
-    // those whose hello came before
+    // Add the members whose hello arrived before the shard was formed.
     for (const identity of this.links.identities) {
       if (identity.shard === record.shard) directory.learn(identity);
     }
@@ -149,14 +149,14 @@ export class Neighbours {
     return this.#directory?.nameOf(memberId) ?? '';
   }
 
-  /** Where clients are told to find this member; '' when they are not told of it. */
+  /** The host name that is advertised to clients for this member, or '' if it is not advertised. */
   get clientHost(): string {
     const { shard, memberId } = this.#options.self;
     const self = this.map.shard(shard)?.members.find((member) => member.memberId === memberId);
     return self === undefined ? '' : (endpointOf(self, CLIENT_LISTENER)?.host ?? '');
   }
 
-  /** Dials all that the record and the hints name; hints win. */
+  /** Dials all members in the bootstrap record and in `hints`. Hints take precedence. */
   use(hints: readonly PeerHint[]): void {
     const { self } = this.#options;
     const targets = new Map<string, PeerTarget>();
@@ -181,14 +181,14 @@ export class Neighbours {
     }
   }
 
-  /** Tells what changed in this shard, if this member leads it, and compares with a few others. */
+  /** Publishes changes to this shard if this member leads it, runs gossip, and updates the heartbeat thread. */
   tick(raft: Raft, nowMs: number): void {
     this.publish(raft, nowMs);
     this.#gossip.tick(nowMs);
     this.#tellPulses(raft);
   }
 
-  /** Tells all members what has changed of this shard, if this one leads it. */
+  /** Sends this shard's descriptor to all members if it has changed and this member is the leader. */
   publish(raft: Raft, nowMs: number): void {
     const descriptor = this.#directory?.changed(raft, nowMs) ?? null;
     if (descriptor !== null) this.#gossip.publish(descriptor);
@@ -201,7 +201,7 @@ export class Neighbours {
     if (same && raft.membership === this.#pulsesMembership) return;
     this.#pulsesRevision = directory.revision;
     this.#pulsesMembership = raft.membership;
-    // one way to a member for both: a hint wins for its pulse, too
+    // Heartbeat links use the same addresses as peer links, so hints apply to both.
     const pulses = directory.pulses(raft);
     this.pulse.setMembers(pulses.map((pulse) => ({ ...pulse, ...this.#places.get(pulse.name) })));
   }
@@ -238,7 +238,7 @@ function newPulse({ self, options, log, guest }: NeighboursOptions): PulseThread
 function logPulse(log: Logger, news: PulseNews): void {
   switch (news.what) {
     case 'died':
-      log.error(news, 'the pulse thread died; another one is started');
+      log.error(news, 'the heartbeat thread died; starting a new one');
       return;
     case 'refused':
     case 'certificates':

@@ -1,4 +1,4 @@
-/** The port where a data member answers as a Sentinel: wiring of the room `sentinel`, like `node.ts`. */
+/** Opens a data member's Sentinel port and connects it to the `sentinel` module. */
 import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
 import { invariant } from '#base/invariant.ts';
@@ -12,13 +12,16 @@ import { Sentinel } from '#node/sentinel/sentinel.ts';
 import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import type { Member } from '#node/shard/member.ts';
 
-/** Clients of Sentinel stay connected to hear of a new primary: one for each process that uses the cluster. */
+/** Each client process keeps one Sentinel connection open to be notified of a new primary. */
 const MOST_CONNECTIONS = 4096;
 /** Enough for each of these connections to subscribe to several of Sentinel's channels. */
 const MOST_SUBSCRIPTION_BYTES = 4 * 1024 * 1024;
-/** A primary that was silent for this part of an election timeout is not named to anybody until it is heard again. */
+/** A primary that has been silent for this fraction of an election timeout is not reported until it responds again. */
 const SILENT = 0.5;
-/** A failover takes half a second; clients begin to give up after one. */
+/**
+ * How long requests wait for a primary, in election timeouts. A failover takes half a second, and clients start to give
+ * up after one second.
+ */
 const PATIENCE_ELECTIONS = 2;
 
 export interface SentinelPortOptions {
@@ -31,7 +34,7 @@ export interface SentinelPortOptions {
   readonly log: Logger;
 }
 
-/** 0 where the options leave no port for it. */
+/** Returns the Sentinel port, or 0 if the options disable it. */
 export function sentinelPortOf({ kind, clientPort, sentinelPort }: Options): number {
   return kind === 'log' || sentinelPort === clientPort ? 0 : sentinelPort;
 }
@@ -62,7 +65,10 @@ export class SentinelPort {
       clientMemory,
       descriptor: () => {
         const known = map.shard(shard);
-        invariant(known !== undefined, 'the map has the own shard since it was formed');
+        invariant(
+          known !== undefined,
+          "the slot map contains the member's own shard once it is formed",
+        );
         return known;
       },
       primary,
@@ -82,13 +88,13 @@ export class SentinelPort {
     );
   }
 
-  /** A port that somebody else has is no reason for the member not to serve its own clients. */
+  /** Starts listening. A failure is only logged, so that the member still serves its regular clients. */
   async listen(): Promise<void> {
     try {
       const port = await this.#listener.listen();
-      this.#log.info({ port }, 'listening for clients of Sentinel');
+      this.#log.info({ port }, 'listening for Sentinel clients');
     } catch (error) {
-      this.#log.warn({ reason: (error as Error).message }, 'no port for clients of Sentinel');
+      this.#log.warn({ reason: (error as Error).message }, 'could not open the Sentinel port');
     }
   }
 

@@ -1,8 +1,8 @@
 /**
- * Storage: all that a member has on its disk, opened together: log, snapshots and the keys that both are
- * encrypted with. Wiring of rooms, like `node.ts`.
+ * Opens and closes a member's on-disk state: the log, the snapshots, and the keys that encrypt both.
  *
- * Invariant: log and snapshots are opened only while the identity beside them is locked by this process.
+ * Invariant: the log and the snapshots are opened only while this process holds the lock on the identity in the same
+ * folder.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
 
 const KEY_FILE_RELOAD_MS = 5000;
 
-/** The disk belongs to a shard, but its log is gone, or what the log begins after. */
+/** The disk belongs to a shard, but its log or its initial snapshot is missing. */
 class LogLostError extends Error {
   readonly code = 'LOG_LOST';
 
@@ -53,9 +53,9 @@ export interface StorageEvents {
 export interface OpenedStorage {
   readonly log: Log;
   readonly snapshots: SnapshotDirectory;
-  /** Of the oldest entry that the log has. */
+  /** The index of the oldest entry in the log. */
   readonly firstIndex: number;
-  /** What Raft begins with, if `membership` is that before the first config entry. */
+  /** Returns Raft's recovered state. `membership` is the membership before the first config entry. */
   readonly recovered: (membership: Membership) => Recovered;
 }
 
@@ -66,7 +66,7 @@ export class Storage {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #events: StorageEvents;
-  /** Null: what is written is plaintext. */
+  /** Null if data is written unencrypted. */
   readonly #keyFile: KeyFile | null;
   #opened: OpenedStorage | null = null;
 
@@ -106,11 +106,11 @@ export class Storage {
   lookAtSyncs(lateMs: number): void {
     const { log } = this;
     const nowMs = this.#clock.monotonicMs();
-    // what waits for room does not wait for a slow disk
+    // Entries that wait for free space do not indicate a slow disk.
     this.usualSync.look(nowMs, log === null || log.full ? 0 : log.oldestUnsyncedMs(nowMs), lateMs);
   }
 
-  /** Where what the shard is to begin with waits, and how it is written. */
+  /** The folder and write options of the initial snapshot. */
   get seedOptions(): SnapshotOptions {
     return {
       directory: join(this.#options.dataDir, 'seed'),
@@ -120,8 +120,8 @@ export class Storage {
   }
 
   /**
-   * Opens what a disk that belongs to a shard must have. Rejects with LOG_LOST, and as {@link open}.
-   * @param seeded the log begins after what was brought before there was the shard
+   * Opens the existing storage of a disk that belongs to a shard. Rejects with LOG_LOST, or as {@link open} does.
+   * @param seeded true if the log starts after an initial snapshot.
    */
   async reopen(seeded: boolean): Promise<OpenedStorage> {
     if (!existsSync(this.#logDirectory)) throw new LogLostError(this.#logDirectory);
@@ -129,12 +129,12 @@ export class Storage {
     if (seeded && existsSync(directory)) moveSnapshots(directory, this.#snapshotDirectory);
     this.dropSeed();
     const opened = await this.open();
-    // without it this would be the empty log of a member that may stand
-    if (seeded && opened.firstIndex === 1) throw new LogLostError('what its log begins after');
+    // Without the snapshot, this member would have an empty log and could still start an election.
+    if (seeded && opened.firstIndex === 1) throw new LogLostError('its initial snapshot');
     return opened;
   }
 
-  /** Removes what was brought and is not wanted. */
+  /** Deletes an uploaded initial snapshot that is not needed. */
   dropSeed(): void {
     const { directory } = this.seedOptions;
     if (!existsSync(directory)) return;
@@ -144,14 +144,14 @@ export class Storage {
     if (own.length === names.length) rmdirSync(directory);
   }
 
-  /** The disk was just given a shard that begins with what was brought: the log, empty until now, begins after it. */
+  /** Installs the initial snapshot of a newly formed shard. The log, empty until now, starts after it. */
   async beginAfterSeed(): Promise<OpenedStorage> {
     await this.close();
     this.#opened = null;
     return await this.reopen(true);
   }
 
-  /** Opens log and snapshots, or makes them. Rejects with the errors of {@link openLog}. */
+  /** Opens or creates the log and the snapshot folder. Rejects with the errors of {@link openLog}. */
   async open(): Promise<OpenedStorage> {
     const keys = this.#keyFile?.ring ?? NO_KEYS;
     this.#keyFile?.start();
@@ -160,7 +160,7 @@ export class Storage {
       keys,
       reserveBytes: reserveFor(this.#options.segmentBytes),
       onError: (error) =>
-        this.#logger.warn({ reason: error.message }, 'a snapshot was not removed'),
+        this.#logger.warn({ reason: error.message }, 'could not delete a snapshot'),
     });
     await snapshots.verifyNewest();
     const { log, recovered } = openLog({
@@ -190,13 +190,13 @@ export class Storage {
     return this.#opened;
   }
 
-  /** See `SnapshotDirectory.readInSlices`; only when it is open. */
+  /** See `SnapshotDirectory.readInSlices`. The storage must be open. */
   readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
-    invariant(this.#opened !== null, 'who has snapshots has storage');
+    invariant(this.#opened !== null, 'the storage is open when a snapshot is read');
     return this.#opened.snapshots.readInSlices(index, offset, maxBytes);
   }
 
-  /** Syncs what there is and closes it. */
+  /** Syncs and closes the storage. */
   async close(): Promise<void> {
     this.#keyFile?.stop();
     await this.#opened?.snapshots.close();

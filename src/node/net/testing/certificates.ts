@@ -1,4 +1,4 @@
-/** Certificates for tests: a CA of its own for each call, written as Kubernetes mounts a Secret. */
+/** Creates CAs and certificates for tests, and writes them in the layout of a mounted Kubernetes Secret. */
 import './reflection.ts';
 import type { webcrypto } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -40,7 +40,7 @@ export async function makeCa(name = 'test ca'): Promise<TestCa> {
   return { pem: certificate.toString('pem'), certificate, keys };
 }
 
-/** A leaf for 127.0.0.1 and localhost, with `uris` as further names; it ends in so many days, or has ended. */
+/** Issues a leaf certificate for 127.0.0.1, localhost and `uris`. It expires in `days` days, which may be negative. */
 export async function issue(
   ca: TestCa,
   uris: readonly string[] = [],

@@ -1,9 +1,9 @@
-/** What a member of a test says of itself to others. */
+/** Creates peer identities for tests. */
 import type { PeerIdentity } from '#node/net/hello.ts';
 
 export const CLUSTER = '11111111-2222-3333-4444-555555555555';
 
-/** @param number 1 or more; names and memberIds follow from it */
+/** @param number 1 or more; the name and memberId are derived from it. */
 export function identityOf(number: number, own: Partial<PeerIdentity> = {}): PeerIdentity {
   return {
     clusterId: CLUSTER,

@@ -1,6 +1,6 @@
 /**
- * `@peculiar/x509` loads `tsyringe`, which asks for the Reflect Metadata proposal while it is loaded.
- * Nothing that the tests use keeps metadata, so functions that do nothing are enough.
+ * Stubs the Reflect Metadata API, which `tsyringe`, a dependency of `@peculiar/x509`, requires when it loads. The tests
+ * use no metadata, so no-op functions are enough.
  */
 for (const name of ['defineMetadata', 'getOwnMetadata', 'getMetadata']) {
   if (Reflect.has(Reflect, name)) continue;
