@@ -1,4 +1,7 @@
-/** A member that was made again is found where it was: by clients that know it, and by new ones, at once. */
+/**
+ * Checks that a member keeps its address when its pod is recreated, so clients can reach it as soon as the pod is
+ * ready.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';

@@ -1,6 +1,7 @@
 /**
- * A cluster is deleted and made again with the same name: by `storage.adoptClusterId` it has its data again, under
- * the CA that clients know and the users of today; also when a volume was lost meanwhile, and a second time.
+ * Deletes a cluster and recreates it under the same name. With `storage.adoptClusterId`, the new cluster has the old
+ * data, the old client CA and the current users. Adoption also works if a volume was lost in between, and it can be
+ * repeated.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
@@ -25,7 +26,7 @@ beforeAll(async () => {
   );
   await namespace.ready('shop');
   await namespace.settled('shop');
-  // The CA as a client outside of Kubernetes keeps it.
+  // Copy the CA, as a client outside Kubernetes would.
   const ca = await namespace.get<{ data: Record<string, string> }>('configmap', 'shop-ca');
   const copy = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'copied-ca' } };
   await namespace.apply({ ...copy, data: ca.data });
@@ -40,7 +41,7 @@ function shop(storage: object): object {
   return memoryCluster('shop', { numShards: 2, aclName: 'staff', storage });
 }
 
-/** Runs `body` with a `client` of the cluster; what it printed, errors too. */
+/** Runs the Python code `body` with a connected `client`. Returns its output, including any error. */
 async function python(password: 'old' | 'new', body: string): Promise<string> {
   const text = `
 import redis
@@ -56,7 +57,7 @@ except Exception as error:
 
 const COUNT = `print(sum(client.get(f"k{i}") == f"v{i}" for i in range(${KEYS})))`;
 
-/** Reads all keys; at first DNS may still give addresses of pods that are gone. */
+/** Reads all keys until the output matches. It retries because DNS may briefly return addresses of deleted pods. */
 async function expectAnswer(password: 'old' | 'new', answer: RegExp): Promise<void> {
   await eventually(`the ${password} password is answered ${answer}`, 60_000, async () => {
     const said = await python(password, COUNT);
@@ -76,11 +77,11 @@ async function remove(): Promise<string> {
   return status.clusterId ?? '';
 }
 
-test('without the id nothing is formed; with it data, users and CA are there, though a volume was lost', async () => {
+test('a recreated cluster stalls without adoptClusterId; with it, the data and CA are kept despite a lost volume', async () => {
   expect(await python('old', `[client.set(f"k{i}", f"v{i}") for i in range(${KEYS})]`)).toBe('');
   const id = await remove();
   await namespace.kubectl('delete', 'pvc', 'shop-0001-002-1', '--wait');
-  // changed while there is no cluster
+  // Change the password while the cluster does not exist.
   await namespace.apply(user('app', 'on ~* +@all', ['new']));
   await namespace.apply(shop({}));
   const stalled = { type: 'Stalled', status: 'True', reason: 'ForeignVolume' };
@@ -96,7 +97,7 @@ test('without the id nothing is formed; with it data, users and CA are there, th
   await expectAnswer('old', /WRONGPASS|invalid/i);
 });
 
-test('it can be adopted again, its replaced member too, with the id from the beginning', async () => {
+test('a cluster with a replaced member can be adopted again, with adoptClusterId set at creation', async () => {
   const id = await remove();
   expect(await namespace.list(CLAIMS, OF_SHOP)).toHaveLength(6);
   await namespace.apply(shop({ adoptClusterId: id }));

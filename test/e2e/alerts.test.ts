@@ -1,6 +1,6 @@
 /**
- * The rules of the chart in a real Prometheus, which scrapes members and operator by way of the API server: a zone that
- * is lost fires what it should and nothing else, and all ends when it is back.
+ * Evaluates the chart's alert rules in a real Prometheus, which scrapes the members and the operator through the API
+ * server. Losing a zone must fire only the expected alert, which must resolve when the zone returns.
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
@@ -13,7 +13,7 @@ import { SYSTEM_NAMESPACE } from './setup.ts';
 import { kubectl } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
-/** In place of minutes; enough for the other replica of the operator to take over. */
+/** Replaces each rule's `for` duration. It is long enough for the other operator replica to take over. */
 const FOR = '45s';
 const PATIENCE = { timeout: 180_000, interval: 1000 };
 
@@ -47,14 +47,14 @@ async function watch(namespace: Namespace): Promise<Prometheus> {
       { monitor: 'PodMonitor', addresses: members },
       { monitor: 'ServiceMonitor', addresses: operators },
     ],
-    // what this Prometheus calls the namespace of every target
+    // This Prometheus labels every target with the namespace `of-the-pod`.
     [rules.replaceAll(RELEASE_NAMESPACE, 'of-the-pod')],
   );
   return prometheus;
 }
 
 test.runIf(IS_FULL)(
-  'the zone of a primary is lost: the majority is at risk, until it is back',
+  "losing a primary's zone fires HoldfastMajorityAtRisk until the zone returns",
   async () => {
     const namespace = await Namespace.create('e2e-alerts');
     onTestFinished(() => namespace.drop());
@@ -73,7 +73,7 @@ test.runIf(IS_FULL)(
       namesIn('last_over_time(ALERTS{alertstate="firing"}[1h])');
     await withoutPower(String(spec?.['nodeName']), async () => {
       await expect.poll(fired, PATIENCE).toContain('HoldfastMajorityAtRisk');
-      // nor is any other on its way
+      // No other alert may be pending.
       await expect.poll(() => namesIn('ALERTS'), PATIENCE).toEqual(['HoldfastMajorityAtRisk']);
     });
     await namespace.settled('shop');

@@ -1,6 +1,7 @@
 /**
- * What Kubernetes refuses or cannot do is said in its own words, and holds up nothing that does not depend on it. The
- * tests mostly wait for the operator to notice: side by side, each in a namespace of its own.
+ * Checks that the status reports Kubernetes' own error message when an object is refused or a pod cannot start, and
+ * that unrelated work continues. The tests mostly wait for the operator, so they run concurrently in separate
+ * namespaces.
  */
 import { afterAll, describe, expect, test } from 'vitest';
 import { memoryCluster, Namespace } from './cluster.ts';
@@ -18,7 +19,7 @@ async function makeNamespace(name: string): Promise<Namespace> {
   return namespace;
 }
 
-/** Waits until Stalled says `reason`, and resolves to its message. */
+/** Waits until the Stalled condition has `reason`, and returns its message. */
 async function stalled(namespace: Namespace, name: string, reason: string): Promise<string> {
   const condition = { type: 'Stalled', status: 'True', reason };
   const tookMs = await namespace.waitFor('memorycluster', name, condition);
@@ -29,13 +30,13 @@ async function stalled(namespace: Namespace, name: string, reason: string): Prom
 
 const small = { numShards: 1, numReplicasPerShard: 0 };
 
-/** The pod that has the role of the only shard here, '' while none has it. */
+/** Returns the pod that is labeled as the primary of the namespace's only shard, or '' if there is none. */
 async function primary(namespace: Namespace): Promise<string> {
   const [pod] = await namespace.list('pod', 'holdfast.dev/role=primary');
   return pod?.metadata.name ?? '';
 }
 
-describe.concurrent('said and out of the way', () => {
+describe.concurrent('Kubernetes errors are reported and do not block unrelated work', () => {
   test('an image that cannot be pulled', async () => {
     const namespace = await makeNamespace('image');
     await namespace.apply(memoryCluster('picture', { ...small, image: 'absent.invalid/none:1' }));
@@ -55,7 +56,7 @@ describe.concurrent('said and out of the way', () => {
     await namespace.kubectl('delete', 'memorycluster', 'classless');
   });
 
-  test('no node with room', async () => {
+  test('no node has enough memory', async () => {
     const namespace = await makeNamespace('room');
     const resources = { limits: { memory: '4Ti' } };
     await namespace.apply(memoryCluster('giant', { ...small, resources }));
@@ -90,7 +91,7 @@ describe.concurrent('said and out of the way', () => {
     await namespace.kubectl('delete', 'memorycluster', 'counted');
   });
 
-  test('a claim that may not grow and a peer that is invalid do not keep the role from moving', async () => {
+  test('a refused claim expansion and an invalid NetworkPolicy peer do not block a switchover', async () => {
     const namespace = await makeNamespace('growth');
     await namespace.apply(memoryCluster('going', { numShards: 1 }));
     await namespace.ready('going');
@@ -113,7 +114,7 @@ describe.concurrent('said and out of the way', () => {
     await eventually('the role is at the other member', 120_000, async () => {
       return ['', before].includes(await primary(namespace)) ? undefined : true;
     });
-    // what is put right is noticed
+    // The condition clears once the causes are fixed.
     await namespace.kubectl('delete', 'resourcequota', 'full');
     await namespace.apply(memoryCluster('going', { numShards: 1, storage: { size: '2Gi' } }));
     await eventually('nothing is in the way', 120_000, async () => {

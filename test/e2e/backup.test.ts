@@ -1,7 +1,7 @@
 /**
- * A cluster is backed up, into a bucket under load and into a volume at rest, and deleted. One of another shape begins
- * with its Snapshot, and when the whole namespace is gone another one with what the bucket has. Users are no part of
- * a backup.
+ * Backs up a cluster to a bucket under load and to a volume while idle, then deletes it. Clusters with other shard
+ * counts are restored from the Snapshot and, after the namespace is deleted, from the bucket alone. A backup does not
+ * include users.
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -16,25 +16,28 @@ import { IS_FULL } from './size.ts';
 
 const KEYS = 500;
 const SHARDS = IS_FULL ? 3 : 2;
-/** Of the clusters that begin with what the bucket has. */
+/** The shard counts of the clusters that are restored from the bucket. */
 const RESTORED_SHARDS = IS_FULL ? [2, 5] : [1];
 const PASSWORD = 'backup-test-password-0123456789';
 const BACKUPS = { volumeClaim: { name: 'backups', path: 'e2e' } };
 
 let namespace: Namespace;
 let pod: ClientPod;
-/** Where the bucket is, and what begins with it. */
+/** The namespace of the S3 server and of the clusters that are restored from it. */
 let elsewhere: Namespace;
-/** Where the backup under load goes: the bucket, if there can be one. */
+/** The location of the backup under load: the bucket if an S3 server is available, otherwise the volume. */
 let place: object = BACKUPS;
-/** Digest of what was filled in before the load, when one of these keys expires, and what is known of their backup. */
+/**
+ * State shared between tests: the digest of the keys written before the load, one key's expiry time, and details of
+ * their backup.
+ */
 let filled: string;
 let expiresAtMs: number;
 let backedUpMs: number;
 let backedUpKeys: number;
 let manifest: string | undefined;
 
-/** An ACL `app` of this one user. */
+/** Returns the manifests of an ACL named `app` that contains only this user. */
 function onlyUser(name: string): readonly object[] {
   const password = secret('password', { password: PASSWORD });
   return [password, user(name, 'on ~* &* +@all', ['password']), acl('app', [name])];
@@ -67,7 +70,7 @@ afterAll(async () => {
   await elsewhere.drop();
 });
 
-/** Runs `body` with a `client` of the cluster; what it printed. */
+/** Runs the Python code `body` with a connected `client`, and returns its output. */
 async function python(cluster: string, body: string, from = pod): Promise<string> {
   const text = `
 import hashlib, os, redis
@@ -88,7 +91,7 @@ for i in range(${KEYS}):
         client.set(f"expires:{i}", i, ex=100000)
 `;
 
-/** Of all keys, or only of those that are filled in. */
+/** Returns Python code that prints a digest of all keys, or only of the keys that `FILL` writes. */
 const digestOf = (all: boolean): string => `
 def value(key):
     # The fields of a large hash come in any order.
@@ -104,7 +107,7 @@ print(len(entries), whole.hexdigest())
 
 const EXPIRY = 'print(client.pexpiretime("expires:0"))';
 
-/** Who gets in, by the word of any primary. */
+/** Python code that prints the users that at least one primary authenticates. */
 const ADMITTED = `
 def admits(node, name):
     try:
@@ -129,7 +132,7 @@ async function backUp(name: string, backups: object): Promise<NonNullable<Snapsh
   return status;
 }
 
-test('a backup under load disturbs no client and misses nothing that was acknowledged before', async () => {
+test('a backup under load does not disturb clients and contains all previously acknowledged writes', async () => {
   await python('shop', FILL);
   filled = await python('shop', digestOf(false));
   expiresAtMs = Number(await python('shop', EXPIRY));
@@ -145,7 +148,7 @@ test('a backup under load disturbs no client and misses nothing that was acknowl
   for (const { violations } of verdicts) expect(violations.slice(0, 5)).toEqual([]);
 });
 
-test('nothing of its courier is left, and the backup is read back', async () => {
+test('the backup is verified and its Jobs are deleted', async () => {
   await namespace.waitFor('snapshot', 'under-load', { type: 'Verified', status: 'True' });
   await eventually('couriers are cleared away', 30_000, async () => {
     const left = await namespace.list('jobs');
@@ -154,11 +157,11 @@ test('nothing of its courier is left, and the backup is read back', async () => 
   });
 });
 
-test('a cluster of another shape begins with a Snapshot when the first is gone', async () => {
+test('a Snapshot is restored into a different shard count after the source cluster is deleted', async () => {
   const digest = await python('shop', digestOf(true));
   const made = await holdfast('backup', 'shop', '--name', 'at-rest');
   expect(made).toContain('in volume claim backups, folder e2e: shop/');
-  // the API server takes what a new cluster would get of the spec of this one
+  // The API server must accept the spec that the restored cluster inherits from the source.
   const input = await holdfast('restore', 'at-rest', 'twin', '--dry-run');
   expect(input).toContain('aclName: app');
   await kubectl(['create', '--dry-run=server', '-f', '-'], { input });
@@ -172,7 +175,7 @@ test('a cluster of another shape begins with a Snapshot when the first is gone',
   await namespace.kubectl('delete', 'memorycluster', 'by-snapshot', '--wait');
 });
 
-test('what is not there begins nothing, and says so', async () => {
+test('restoring a missing backup reports RestoreFailed and forms no shard', async () => {
   const restoreFrom = { backups: BACKUPS, manifest: 'shop/id/lost.json' };
   await namespace.apply(memoryCluster('lost', { numReplicasPerShard: 0, restoreFrom }));
   const stalled = { type: 'Stalled', status: 'True', reason: 'RestoreFailed' };
@@ -180,7 +183,7 @@ test('what is not there begins nothing, and says so', async () => {
   expect((await namespace.cluster('lost')).status.ready).toBe('0/1');
 });
 
-test('a bucket outlives the namespace, and a cluster in another one begins with it and its own users', async ({
+test('after the namespace is deleted, a cluster in another namespace restores from the bucket with its own users', async ({
   skip,
 }) => {
   skip(NO_BUCKET !== null, NO_BUCKET ?? '');
@@ -198,17 +201,18 @@ test('a bucket outlives the namespace, and a cluster in another one begins with 
     const digest = await answer(name, digestOf(true), client);
     console.log(`e2e: ${name} serves its backup after ${tookMs} ms: ${digest}`);
     digests.add(digest);
-    // it had the time left that it had at the backup, which was before that
+    // The key keeps the TTL that it had at the backup, which was taken before `backedUpMs`.
     const laterMs = Number(await python(name, EXPIRY, client)) - expiresAtMs;
     expect(laterMs).toBeGreaterThan(restoredMs - backedUpMs);
     expect(await answer(name, ADMITTED, client)).toBe('heir');
     await elsewhere.kubectl('delete', 'memorycluster', name, '--wait=false');
   }
-  // With what the load had written by then: the same in every shape, and as many keys as the Snapshot said.
+  // Including the keys that the load wrote, every shard count gives the same digest and the key count in the Snapshot's
+  // status.
   expect([...digests]).toEqual([expect.stringMatching(`^${backedUpKeys} `)]);
 });
 
-/** What the cluster answers when DNS knows its name, which may take a moment. */
+/** Like {@link python}, but retries until DNS resolves the new cluster's name. */
 function answer(cluster: string, body: string, from: ClientPod): Promise<string> {
   return eventually(`${cluster} answers`, 60_000, () => python(cluster, body, from));
 }

@@ -1,4 +1,7 @@
-/** Bad input: what the API server refuses, it refuses with a sentence; what it cannot know, a condition says. */
+/**
+ * Tests invalid manifests. The API server rejects those that it can validate, with a clear message. The operator
+ * reports the rest in status conditions.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
 
@@ -55,7 +58,7 @@ test.each([
   await expect(namespace.apply(object)).rejects.toThrow(message);
 });
 
-test('what cannot be changed is refused', async () => {
+test('a change to an immutable field is refused', async () => {
   await namespace.apply(memoryCluster('fixed', { numShards: 1, suspend: true }));
   const changed = memoryCluster('fixed', { numShards: 1, suspend: true, port: 7000 });
   await expect(namespace.apply(changed)).rejects.toThrow(/port cannot be changed/);
@@ -76,7 +79,7 @@ test.each([
   expect(reasons).toContain(reason);
 });
 
-test('an access string that means nothing: not Accepted', async () => {
+test('a User with an invalid access string is not Accepted', async () => {
   await namespace.apply(
     secret('good', { password: 'good-password-0123456789' }),
     user('nonsense', 'on ~* +@nonsense', ['good']),
@@ -85,7 +88,7 @@ test('an access string that means nothing: not Accepted', async () => {
   await namespace.waitFor('user.holdfast.dev', 'nonsense', condition);
 });
 
-test('an ACL that names an unknown user says which', async () => {
+test('an ACL that names an unknown user reports UserNotFound', async () => {
   await namespace.apply(acl('lonely', ['nobody-there']));
   await namespace.waitFor('acl', 'lonely', {
     type: 'Ready',
@@ -94,7 +97,7 @@ test('an ACL that names an unknown user says which', async () => {
   });
 });
 
-test('a cluster with an unknown ACL is formed but admits nobody, and says why', async () => {
+test('a cluster with an unknown ACL reports ACLNotFound and NobodyAdmitted', async () => {
   await namespace.apply(memoryCluster('guarded', { numShards: 1, aclName: 'absent' }));
   const synced = { type: 'ACLSynced', status: 'False', reason: 'ACLNotFound' };
   await namespace.waitFor('memorycluster', 'guarded', synced);
@@ -116,7 +119,7 @@ test('an unknown node type and too little memory are refused, with the reason', 
   await namespace.waitFor('memorycluster', 'tiny', refused('MemoryTooSmall'));
 });
 
-test('an object of that name that is not ours is left alone: NameTaken', async () => {
+test('an existing object with the same name is not modified, and the cluster reports NameTaken', async () => {
   await namespace.apply({
     apiVersion: 'v1',
     kind: 'Service',
@@ -133,7 +136,7 @@ test('an object of that name that is not ours is left alone: NameTaken', async (
   expect(service.spec?.['selector']).toEqual({ app: 'theirs' });
 });
 
-test('a Snapshot that nobody has given a place says so', async () => {
+test('a Snapshot without a backup location reports NoPlace', async () => {
   await namespace.apply({
     apiVersion: API,
     kind: 'Snapshot',

@@ -1,4 +1,4 @@
-/** A bucket for backups: a pod with versitygw, a small S3 server, in a namespace of the test. */
+/** Provides an S3 bucket for backup tests by running versitygw, a small S3 server, in a pod of the test's namespace. */
 import { createHash } from 'node:crypto';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,26 +8,26 @@ import { driver } from './choose-driver.ts';
 import type { Namespace } from './cluster.ts';
 import { secret } from './cluster.ts';
 
-/** Null: a test with a bucket can run; else why it cannot. */
+/** The reason why tests that need a bucket cannot run, or null if they can. */
 export const NO_BUCKET =
   VERSITY === undefined || process.platform !== 'linux'
-    ? 'there is no versitygw for Linux on PATH, which would be the S3 server'
+    ? 'the S3 server versitygw (Linux build) is not on PATH'
     : null;
 
 const PORT = 7070;
 const KEYS_SECRET = 'bucket-keys';
-/** Each folder below the last one is a bucket. */
+/** Each subfolder of `/buckets` is a bucket. */
 const ARGUMENTS =
   `--access ${KEYS.id} --secret ${KEYS.secret} --port :${PORT} --quiet posix --sidecar /metadata /buckets`.split(
     ' ',
   );
-/** Runs on Linux without anything beside it. */
+/** The binary is statically linked, so it needs no base image. */
 const DOCKERFILE = 'FROM scratch\nCOPY versitygw /versitygw\nENTRYPOINT ["/versitygw"]\n';
 
-/** Starts the server, and waits for it; the place, for `backups.s3`. */
+/** Starts the server and waits until it is ready. Returns the backup location for `backups.s3`. */
 export async function startBucket(namespace: Namespace): Promise<object> {
   const image = await loadImage();
-  // the server wants to write beside the bucket, too
+  // The server also needs write access to the bucket's parent folder.
   const volumes = { buckets: '/buckets', backups: '/buckets/backups', metadata: '/metadata' };
   await namespace.apply(
     {
@@ -69,7 +69,7 @@ export async function startBucket(namespace: Namespace): Promise<object> {
   return { bucket: 'backups', prefix: 'e2e', endpoint, pathStyle: true, secretName: KEYS_SECRET };
 }
 
-/** The Secret that the place names, which must be in each namespace that uses it. */
+/** Returns the credentials Secret. It must exist in each namespace that uses the bucket. */
 export function bucketKeys(): object {
   return secret(KEYS_SECRET, {
     AWS_ACCESS_KEY_ID: KEYS.id,

@@ -1,6 +1,6 @@
 /**
- * A change of a cluster's spec, from the patch until it is in force. Only states that last are waited for: one that
- * passes, as `Reconciling` does, may come and go between two looks.
+ * Tracks a change to a cluster's spec from the patch until it is fully applied. It waits only for stable states,
+ * because a transient one such as `Reconciling` can appear and disappear between two polls.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Namespace } from './cluster.ts';
@@ -12,7 +12,7 @@ export class Change {
   readonly #what: string;
   readonly #startedMs = performance.now();
 
-  /** Of a spec that was just changed. */
+  /** Tracks a spec change that the caller has just made. */
   constructor(namespace: Namespace, cluster: string, what: string) {
     this.#namespace = namespace;
     this.#cluster = cluster;
@@ -25,9 +25,9 @@ export class Change {
     return new Change(namespace, cluster, JSON.stringify(spec));
   }
 
-  /** Resolves when the operator has taken it up. It may be complete by then. */
+  /** Resolves when the operator has observed the change. The change may already be complete. */
   async seen(): Promise<void> {
-    await eventually(`${this.#what} is seen`, 120_000, () => this.#status());
+    await eventually(`${this.#what} is observed`, 120_000, () => this.#status());
   }
 
   async isInForce(): Promise<boolean> {
@@ -35,27 +35,27 @@ export class Change {
     return status !== undefined && isAtRest(status);
   }
 
-  /** Resolves when it is in force and every member is there. */
+  /** Resolves when the change is applied and every shard is available. */
   async inForce(): Promise<MemoryClusterStatus> {
-    const found = await eventually(`${this.#what} is in force`, 480_000, async () => {
+    const found = await eventually(`${this.#what} is applied`, 480_000, async () => {
       const status = await this.#status();
       if (status === undefined || isAtRest(status)) return status;
       const { shards, pendingUpdates, conditions } = status;
       throw new Error(JSON.stringify({ shards, pendingUpdates, conditions }));
     });
     const tookMs = Math.round(performance.now() - this.#startedMs);
-    console.log(`e2e: ${this.#what} is in force after ${tookMs} ms`);
+    console.log(`e2e: ${this.#what} is applied after ${tookMs} ms`);
     return found;
   }
 
-  /** undefined: it is still that of an earlier spec. */
+  /** Returns the status, or undefined if it still describes an earlier generation of the spec. */
   async #status(): Promise<MemoryClusterStatus | undefined> {
     const { metadata, status } = await this.#namespace.cluster(this.#cluster);
     return status.observedGeneration === metadata.generation ? status : undefined;
   }
 }
 
-/** Patches the spec, and resolves when that is in force. */
+/** Patches the spec and resolves when the change is applied. */
 export async function change(
   namespace: Namespace,
   cluster: string,

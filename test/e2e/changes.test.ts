@@ -1,6 +1,7 @@
 /**
- * What a spec lets people change of a running cluster, but for its shape, changes under load: nothing acknowledged is
- * lost, and clients are told nothing but redirects. At last a change during which a zone has no power.
+ * Changes settings of a running cluster under load, other than its shard and replica counts. No acknowledged write may
+ * be lost, and clients may see only redirects and connection errors. The last test also powers off a zone during a
+ * change.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change, change } from './change.ts';
@@ -21,7 +22,7 @@ beforeAll(async () => {
   await namespace.apply(memoryCluster('shop', { nodeType: 'db.t4g.small' }));
   await namespace.ready('shop');
   await namespace.settled('shop');
-  // Beside the log member: so each data member can lose its node, and clients see it.
+  // Run the clients on the log member's node, so that they keep running when either data member's node fails.
   const node = await nodeOf('shop-0001-l01');
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node });
   load = { namespace, pod, settings: { HOST: 'shop' } };
@@ -46,7 +47,7 @@ async function nodeOf(member: string): Promise<string> {
   return (await namespace.get<Pod>('pod', `${member}-0`)).spec.nodeName;
 }
 
-/** These clients try nothing again, as libraries do when a connection ends or cannot be made. */
+/** Matches connection errors. Client libraries normally retry these, but the test clients have retries disabled. */
 const OF_CONNECTION = /^Error \d+ connecting|connection|socket|timed? ?out|ECONN|EHOST|EPIPE/i;
 
 async function expectNothingLost(what: string, changes: () => Promise<unknown>): Promise<void> {
@@ -57,13 +58,13 @@ async function expectNothingLost(what: string, changes: () => Promise<unknown>):
   }
 }
 
-/** What the containers of the data members have. */
+/** Returns the container spec of each data member. */
 async function containers(): Promise<readonly Pod['spec']['containers'][number][]> {
   const pods = MEMBERS.map((member) => namespace.get<Pod>('pod', `${member}-0`));
   return (await Promise.all(pods)).map(({ spec }) => spec.containers[0]);
 }
 
-test('larger volumes, and then more memory for data', async ({ skip }) => {
+test('expanding the volumes raises maxmemory', async ({ skip }) => {
   const classes = await kubectl(['get', 'storageclasses', '-o', 'json']);
   skip(!classes.includes('"allowVolumeExpansion": true'), 'no StorageClass can expand volumes');
   const { status: before } = await namespace.cluster('shop');
@@ -81,7 +82,7 @@ test('larger volumes, and then more memory for data', async ({ skip }) => {
   }
 });
 
-test('a parameter without a restart, then command level and image with one', async () => {
+test('a parameter changes without a restart; the engine version and image change with one', async () => {
   const ids = async () => (await namespace.list('pods')).map(({ metadata }) => metadata.uid);
   const image = imageByAnotherName();
   await expectNothingLost('parameter, command level, image', async () => {
@@ -113,7 +114,7 @@ test('a typo in a parameter is refused, and members keep the applied value', asy
   expect(await applied()).toBe('noeviction');
 });
 
-test("a larger node type, while a replica's zone has no power, and the smaller one again", async () => {
+test("the node type grows while a replica's zone is powered off, and then shrinks again", async () => {
   const { status } = await namespace.cluster('shop');
   const replica = MEMBERS.find((name) => name !== status.shards[0].primary) ?? '';
   const node = await nodeOf(replica);

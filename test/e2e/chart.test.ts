@@ -1,4 +1,4 @@
-/** The chart as people install it: again, elsewhere, and where pods may not choose what they run as. */
+/** Tests the Helm chart: a second release, upgrades, platforms that assign user IDs, and optional parts. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -37,14 +37,14 @@ test('the CRDs belong to the release that was installed or upgraded last, and ou
   expect(await ownersOfCrds()).toEqual(CRDS.map(() => OTHER));
   await helm('uninstall', OTHER, '--namespace', OTHER, '--wait');
   expect(await ownersOfCrds()).toEqual(CRDS.map(() => OTHER));
-  // Once to take them over, and once more with them in the release.
+  // The first upgrade takes ownership of the CRDs. The second runs with them already in the release.
   for (const _ of [1, 2]) {
     await helm('upgrade', RELEASE, CHART, '-n', SYSTEM_NAMESPACE, '--reuse-values', '--wait');
     expect(await ownersOfCrds()).toEqual(CRDS.map(() => RELEASE));
   }
 });
 
-test('pods name no id on OpenShift, and the one that is asked for anywhere', async () => {
+test('pods set no user ID on OpenShift, and use runAsUser if it is set', async () => {
   const ids = async (...words: string[]): Promise<string[]> => {
     const text = await helm('template', OTHER, CHART, '--set', 'crds.create=false', ...words);
     return [...new Set(text.match(/(runAsUser|runAsGroup|--run-as-user)\W+\w+/g))];
@@ -70,7 +70,7 @@ test('the admission policy is installed by default, and left out if the chart ma
   expect(await parts('rbac.create=false,admissionPolicy.create=true')).toBe(7);
 });
 
-test('a place for the backups of all clusters reaches the operator, and half of one is refused', async () => {
+test('the default backup location is passed to the operator, and an incomplete one is refused', async () => {
   const render = (set: string): Promise<string> =>
     helm('template', OTHER, CHART, '--set', `crds.create=false,${set}`);
   const argument = JSON.stringify('--backups={"s3":{"bucket":"all"}}');
@@ -78,7 +78,7 @@ test('a place for the backups of all clusters reaches the operator, and half of 
   await expect(render('backups.s3.region=far')).rejects.toThrow('bucket');
 });
 
-test('the dashboards arrive as they are, where the sidecar of Grafana finds them', async () => {
+test("the dashboards are rendered unchanged, with the label that Grafana's sidecar selects", async () => {
   const set = 'crds.create=false,metrics.dashboards.create=true';
   const text = await helm('template', OTHER, CHART, '--set', set);
   const maps = parseAllDocuments(text)

@@ -1,7 +1,7 @@
 /**
- * The driver of this run. E2E_DRIVER names an executable with the commands `build-image IMAGE FOLDER`,
- * `node stop|start|freeze|thaw NODE`, `cut NODE NODE|control`, `heal`. Without it the nodes are Docker
- * containers made by kind.
+ * Selects the driver that controls the test cluster's nodes. `E2E_DRIVER` names an executable with the commands
+ * `build-image IMAGE FOLDER`, `node stop|start|freeze|thaw NODE`, `cut NODE NODE|control` and `heal`. If it is unset,
+ * the tests use kind, whose nodes are Docker containers.
  */
 import type { Driver } from './driver.ts';
 import { execDriver } from './driver-exec.ts';

@@ -1,4 +1,4 @@
-/** A pod with clients in it, and programs run inside. */
+/** Starts a pod that has Redis client libraries installed, and runs test programs in it. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -8,10 +8,10 @@ import { kubectl, run } from './shell.ts';
 
 export interface ClientPodOptions {
   readonly name?: string;
-  /** Mounted at /ca: the ConfigMap `<cluster>-ca`. '' without TLS. */
+  /** The ConfigMap to mount at /ca, normally `<cluster>-ca`. '' if TLS is disabled. */
   readonly caConfigMap: string;
   readonly environment?: Readonly<Record<string, string>>;
-  /** '' leaves the node to the scheduler. */
+  /** The node to run on. '' lets the scheduler choose. */
   readonly node?: string;
 }
 
@@ -24,7 +24,7 @@ export class ClientPod {
     this.name = name;
   }
 
-  /** Starts the pod and waits for it. */
+  /** Starts the pod and waits until it is ready. */
   static async start(namespace: Namespace, options: ClientPodOptions): Promise<ClientPod> {
     const { name = 'client', caConfigMap, environment = {}, node = '' } = options;
     const ca = caConfigMap === '' ? [] : [{ name: 'ca', configMap: { name: caConfigMap } }];
@@ -48,7 +48,7 @@ export class ClientPod {
             imagePullPolicy: 'IfNotPresent',
             args: ['--eval', 'setInterval(() => undefined, 1e6)'],
             env: Object.entries(environment).map(([name, value]) => ({ name, value })),
-            // Else what it does comes last wherever members start, and that it waits looks like their doing.
+            // Without a CPU request, starting members starve the clients, and the delay looks like cluster downtime.
             resources: { requests: { cpu: '250m' } },
             securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
             volumeMounts: ca.map(({ name }) => ({ name, mountPath: '/ca' })),
@@ -61,7 +61,7 @@ export class ClientPod {
     return new ClientPod(namespace, name);
   }
 
-  /** Runs a program in the pod to its end; what it printed. */
+  /** Runs a program in the pod until it exits, and returns its output. */
   exec(
     words: readonly string[],
     environment: Readonly<Record<string, string>> = {},
@@ -78,7 +78,7 @@ export class ClientPod {
     return kubectl(this.#words(interpreter, environment), { input: text });
   }
 
-  /** Runs a program until it is told to stop. */
+  /** Starts a program that runs until it is stopped. */
   start(words: readonly string[], environment: Readonly<Record<string, string>>): RunningProgram {
     return new RunningProgram(spawn('kubectl', this.#words(words, environment)));
   }
@@ -90,10 +90,10 @@ export class ClientPod {
   }
 }
 
-/** A program in a pod that prints lines and ends when it is sent one. */
+/** A program in a pod that prints lines and exits when it receives a line on stdin. */
 export class RunningProgram {
   readonly lines: string[] = [];
-  /** Why it has ended, if it did with an error. */
+  /** The error message if the program has failed, otherwise ''. */
   failure = '';
   readonly #child: ChildProcess;
   readonly #ended: Promise<void>;
@@ -111,14 +111,14 @@ export class RunningProgram {
       child.on('error', reject);
       child.on('close', (code) => {
         if (code === 0) resolve();
-        else reject(new Error(`the program ended with ${String(code)}: ${complaints}`));
+        else reject(new Error(`the program exited with code ${String(code)}: ${complaints}`));
       });
     });
-    // Whoever stops it hears of its end; until then it is nobody's rejection.
+    // `stop` reports the failure. This handler prevents an unhandled rejection until then.
     this.#ended.catch((error: Error) => (this.failure = error.message));
   }
 
-  /** Tells it to stop and waits for its end; everything that it printed. */
+  /** Asks the program to stop, waits for it to exit, and returns all its output lines. */
   async stop(): Promise<readonly string[]> {
     this.#child.stdin?.write('stop\n');
     await this.#ended;

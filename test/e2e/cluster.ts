@@ -1,4 +1,4 @@
-/** What the tests do with a Kubernetes cluster: namespaces, manifests, looking at objects, waiting for them. */
+/** Kubernetes helpers for the e2e tests: create namespaces, apply manifests, read objects and wait for conditions. */
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { eventually, kubectl, run } from './shell.ts';
@@ -20,7 +20,7 @@ export interface KubeObject {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
-/** A namespace of the test's own, with Pod Security `restricted`; `drop` has it removed with all in it. */
+/** A namespace for one test, with the Pod Security level `restricted`. `drop` deletes it with all its contents. */
 export class Namespace {
   readonly name: string;
 
@@ -47,7 +47,7 @@ export class Namespace {
     return new Namespace(name);
   }
 
-  /** The next test goes on meanwhile. Whoever makes a namespace of this name waits, and so does the end of the run. */
+  /** Starts the deletion without waiting for it. `create` with the same name and the final teardown do wait. */
   async drop(): Promise<void> {
     if (process.env['E2E_KEEP'] !== undefined) return;
     await unprotect(this.name);
@@ -58,7 +58,7 @@ export class Namespace {
     return kubectl(['-n', this.name, ...words]);
   }
 
-  /** Applies objects; the text of what the API server says, warnings included. */
+  /** Applies the objects and returns kubectl's output. */
   async apply(...objects: readonly object[]): Promise<string> {
     const list = { apiVersion: 'v1', kind: 'List', items: objects };
     return kubectl(['-n', this.name, 'apply', '-f', '-'], { input: JSON.stringify(list) });
@@ -82,7 +82,7 @@ export class Namespace {
     return this.get('memorycluster', name);
   }
 
-  /** Waits for a condition of any of our kinds; resolves to the milliseconds that it took. */
+  /** Waits for a condition on a Holdfast resource, and returns the elapsed milliseconds. */
   async waitFor(
     kind: string,
     name: string,
@@ -107,7 +107,7 @@ export class Namespace {
     return this.waitFor('memorycluster', cluster, { type: 'Ready', status: 'True' }, timeoutMs);
   }
 
-  /** Every member of every shard is available, users are applied, nothing is under way. */
+  /** Waits until every shard is available, the users are applied and no change is in progress. */
   async settled(cluster: string, timeoutMs = 240_000): Promise<void> {
     await eventually(`${cluster} is settled`, timeoutMs, async () => {
       const { status } = await this.cluster(cluster);
@@ -123,7 +123,7 @@ export class Namespace {
     });
   }
 
-  /** Reasons of the Events about an object. */
+  /** Returns the reasons of the Events about an object. */
   async eventReasons(kind: string, name: string): Promise<readonly string[]> {
     const selector = `involvedObject.kind=${kind},involvedObject.name=${name}`;
     const path = 'jsonpath={range .items[*]}{.reason}{"\\n"}{end}';
@@ -132,7 +132,7 @@ export class Namespace {
   }
 }
 
-/** Switches off deletion protection for all clusters of a namespace, and waits until admission knows it. */
+/** Disables deletion protection for all clusters in a namespace, and waits until admission allows the deletion. */
 export async function unprotect(namespace: string): Promise<void> {
   const path = 'jsonpath={.items[?(@.spec.deletionProtection==true)].metadata.name}';
   const found = await kubectl(['-n', namespace, 'get', 'memoryclusters', '-o', path]);

@@ -1,4 +1,6 @@
-/** The first connection: what README, the chart's notes and docs/CONNECTING.md say works as it is pasted. */
+/**
+ * Checks that the connection instructions in the README, the chart's notes and the manual work when pasted unchanged.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -28,40 +30,40 @@ afterAll(async () => {
   await Promise.all([namespace.drop(), other.drop()]);
 });
 
-/** Runs a program of the guide in a pod, beside the CA, as it would run beside `ca.crt` on somebody's machine. */
+/** Runs a program from the manual in the client pod, in a folder that contains `ca.crt`, as on a user's machine. */
 function runProgram(language: string, text: string): Promise<string> {
   const interpreters: Readonly<Record<string, string>> = {
     sh: 'sh -s',
     python: 'python3 -',
     js: 'node --input-type=module -',
   };
-  // Packages are found from the folder that a program is started in.
+  // Node resolves packages from the working directory.
   const folder = 'mkdir -p /tmp/here && cd /tmp/here && ln -sf /clients/node_modules /ca/ca.crt .';
   return pod.script(['sh', '-c', `${folder} && exec ${interpreters[language]}`], text);
 }
 
-test('README: a first cluster, and a first key in it', async () => {
+test('README: the instructions create a cluster and write a key', async () => {
   const first = blockOf('README.md', 'kind: MemoryCluster');
   try {
     expect(await terminal.paste(first)).toMatch(/^OK$/m);
   } finally {
-    // What follows tells about other things, also where this failed.
+    // The later tests are independent of this result and need the pod even if it failed.
     pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
   }
 });
 
-test('the notes of the chart: the same', async () => {
+test("the chart's notes create a cluster and write a key", async () => {
   const notes = await run('helm', ['get', 'notes', RELEASE, '--namespace', SYSTEM_NAMESPACE]);
   const [, lines = ''] = /first key in it:\n\n((?: {2}.*\n)+)/.exec(notes) ?? [];
   expect(await terminal.paste(lines.replaceAll(/^ {2}/gm, ''))).toMatch(/^OK$/m);
 });
 
-test('redis-cli in a member answers what is typed', async () => {
+test('redis-cli in a member pod runs typed commands', async () => {
   const look = blockOf('docs/CONNECTING.md', 'kubectl exec');
   expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
 });
 
-test('a program that knows no clusters finds in the connection Secret where all of its writes are taken', async () => {
+test('the connection Secret has a primary URI that accepts all writes from a client without cluster support', async () => {
   const { data } = await namespace.get<{ data: Record<string, string> }>(
     'secret',
     'shop-connection',
@@ -79,30 +81,30 @@ print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
   expect(said).toContain('40 of 40');
 });
 
-test('from a pod: the program of the guide', async () => {
+test("from a pod: the manual's example program works", async () => {
   const program = blockOf('docs/CONNECTING.md', 'host="shop-primary"');
   expect(await runProgram('python', program)).toBe('1\n');
 });
 
-test('through Sentinel: the program of the guide', async () => {
+test("through Sentinel: the manual's example program works", async () => {
   const program = blockOf('docs/CONNECTING.md', 'import Sentinel');
   expect(await runProgram('python', program)).toBe('2\n');
 });
 
-test('members are known by the short names that work inside of their namespace', async () => {
+test("the members' certificates cover their short DNS names within the namespace", async () => {
   const program = `import redis
 for at in (1, 2):
     host = f"shop-0001-00{at}-0.shop-nodes"
     print(redis.Redis(host=host, ssl=True, ssl_ca_certs="ca.crt").ping())
 `;
-  // resolvers learn of a pod some time after it is ready
+  // DNS resolves a pod's name only some time after the pod is ready.
   const said = await eventually('both answer', 60_000, () => runProgram('python', program));
   expect(said).toBe('True\nTrue\n');
 });
 
-/** Leaves a line running that forwards a port, and asks at this end of it. */
+/** Starts the port-forward command `forward` and sends a Redis command to its local port. */
 async function askThrough(forward: string, command: string, argument: string): Promise<unknown> {
-  // Any free port: somebody may have a Redis on this machine.
+  // Use any free local port, because a Redis may already be running on this machine.
   const said = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
   const port = Number(/:(\d+) ->/.exec(said)?.[1]);
   const ca = readFileSync(join(terminal.folder, 'ca.crt'));
@@ -114,7 +116,7 @@ async function askThrough(forward: string, command: string, argument: string): P
   }
 }
 
-test('from your machine: kubectl port-forward, and a certificate that is good for localhost', async () => {
+test('from your machine: kubectl port-forward works, and the certificate is valid for localhost', async () => {
   await terminal.paste(lineOf('docs/CONNECTING.md', '> ca.crt'));
   const forward = lineOf('docs/CONNECTING.md', 'port-forward svc/');
   expect(await askThrough(forward, 'GET', 'greeting')).toBe('hello');
@@ -127,7 +129,7 @@ test('from your machine: a port for each data member', async () => {
   expect(await askThrough(second, 'CLUSTER', 'NODES')).toMatch(/shop-0001-002.* myself/);
 });
 
-test('from your machine: each client of the guide, with and without the cluster protocol', async () => {
+test('from your machine: each client in the manual works, with and without the cluster protocol', async () => {
   const forwarded = ['6379=shop-primary:6379', '7001=POD1:6379', '7002=POD2:6379'].map((rule) =>
     rule.replace(/POD(\d)/, 'shop-0001-00$1-0.shop-nodes'),
   );
@@ -154,7 +156,7 @@ test('from your machine: each client of the guide, with and without the cluster 
   await forwarding.stop();
 });
 
-test('from another namespace: no answer, and status says why; then admitted as the guide says', async () => {
+test('from another namespace: connections time out, as the status explains, until access is granted as documented', async () => {
   const web = { web: OTHER_NAMESPACE };
   const admit = withReal(blockOf('docs/CONNECTING.md', 'namespaceSelector'), web);
   const copyCa = withReal(blockOf('docs/CONNECTING.md', 'create configmap'), web);
@@ -182,7 +184,7 @@ except redis.TimeoutError:
   );
 });
 
-test('by a name of your own: it is in the certificate, without a restart', async () => {
+test('an extra DNS name is added to the certificate without a restart', async () => {
   const pods = async (): Promise<readonly string[]> =>
     (await namespace.list('pod', 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.uid);
   const before = await pods();

@@ -1,4 +1,7 @@
-/** Deleting a MemoryCluster removes what it owns; claims go by storage.reclaimPolicy; volumes are never formed over. */
+/**
+ * Tests the deletion of a MemoryCluster. Owned objects are removed, claims follow `storage.reclaimPolicy`, and a new
+ * cluster never overwrites retained volumes.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change, change } from './change.ts';
 import { memoryCluster, Namespace, unprotect } from './cluster.ts';
@@ -59,7 +62,7 @@ test('deletion protection refuses users but not the operator; without it Delete 
   await gone('brief', `${OWNED},secrets,persistentvolumeclaims`);
 });
 
-test('with Retain the claims stay and the CA with them; a new cluster does not form over them, but without', async () => {
+test('Retain keeps the claims and the client CA, and a new cluster forms only after those claims are deleted', async () => {
   await namespace.apply(memoryCluster('kept', { numShards: 1 }));
   await namespace.ready('kept');
   const claims = await namespace.list('persistentvolumeclaims', 'holdfast.dev/cluster=kept');
@@ -83,7 +86,7 @@ test('with Retain the claims stay and the CA with them; a new cluster does not f
   await namespace.ready('kept');
 });
 
-test('suspend takes the pods away and keeps the data; resume brings both back', async () => {
+test('suspend removes the pods, and the cluster becomes ready again on resume', async () => {
   await namespace.apply(memoryCluster('nap', { numShards: 1 }));
   await namespace.ready('nap');
   await namespace.settled('nap');
@@ -99,7 +102,7 @@ test('suspend takes the pods away and keeps the data; resume brings both back', 
   await namespace.settled('nap');
 });
 
-test('a final snapshot of an adopted predecessor does not count; a deleted namespace waits for none', async () => {
+test('an adopted cluster needs its own final snapshot, and a namespace deletion does not wait for one', async () => {
   const resources = { requests: { storage: '1Gi' } };
   const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'backups' } };
   const spec = { finalSnapshotName: 'goodbye', backups: { volumeClaim: { name: 'backups' } } };

@@ -1,4 +1,4 @@
-/** A driver that is an executable, such as the lab's. */
+/** Implements the test driver by calling the external executable that `E2E_DRIVER` names. */
 import type { Driver } from './driver.ts';
 import { listNodes } from './driver-nodes.ts';
 import { kubectl, run } from './shell.ts';

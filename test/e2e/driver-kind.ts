@@ -1,6 +1,6 @@
 /**
- * kind: nodes are Docker containers. The cluster needs three workers with zones as labels; where none is up,
- * one is made from kind.yaml and stays for the next run.
+ * Implements the test driver for kind, whose nodes are Docker containers. The cluster needs three workers with zone
+ * labels. If it does not exist, it is created from kind.yaml and kept for the next run.
  */
 import { join } from 'node:path';
 import { CONTROL } from './driver.ts';
@@ -19,7 +19,7 @@ export function kindDriver(): Driver {
   };
   const iptables = (node: string, ...words: string[]): Promise<string> =>
     docker('exec', node, 'iptables', ...words);
-  /** Node → addresses cut off there. */
+  /** The active network cuts: a node and an address that is blocked on it. */
   const cuts: [node: string, address: string][] = [];
   return {
     name: `kind cluster ${CLUSTER}`,
@@ -50,7 +50,7 @@ export function kindDriver(): Driver {
     },
     async cutLink(node, other) {
       const address = await addressOf(other);
-      // In raw, so that connections that are open already are cut too; pod traffic is between node addresses.
+      // Use the raw table, so that established connections are cut too. These rules block the other node's own address.
       await iptables(node, '-t', 'raw', '-I', 'PREROUTING', '-s', address, '-j', 'DROP');
       await iptables(node, '-t', 'raw', '-I', 'OUTPUT', '-d', address, '-j', 'DROP');
       await iptables(
@@ -83,7 +83,7 @@ export function kindDriver(): Driver {
   };
 }
 
-/** Pods of another node keep their own addresses on the wire: kind routes, it does not tunnel. */
+/** Returns a node's pod CIDR. kind routes pod traffic without a tunnel, so those addresses must be blocked too. */
 async function podNetworkOf(node: string): Promise<string> {
   if (node === CONTROL) return '';
   return (await kubectl(['get', 'node', node, '-o', 'jsonpath={.spec.podCIDR}'])).trim();

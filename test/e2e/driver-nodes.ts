@@ -1,4 +1,4 @@
-/** The nodes that run pods, as Kubernetes lists them. */
+/** Lists the Kubernetes nodes that can run pods, with their zones. */
 import type { Node } from './driver.ts';
 import { kubectl } from './shell.ts';
 

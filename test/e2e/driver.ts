@@ -1,6 +1,6 @@
 /**
- * What differs between Kubernetes clusters that tests run on: getting an image into the nodes, and breaking
- * nodes and links. Tests know only this interface; choose-driver.ts picks the driver of a run.
+ * Defines the operations that depend on the kind of Kubernetes test cluster: loading an image, and failing nodes and
+ * network links. Tests use only this interface; choose-driver.ts selects the implementation.
  */
 export interface Node {
   readonly name: string;
@@ -11,22 +11,22 @@ export interface Node {
 export const CONTROL = 'control';
 
 export interface Driver {
-  /** For messages. */
+  /** The name to show in log messages. */
   readonly name: string;
   /** Returns the content of a kubeconfig for the test cluster alone. Creates the cluster if the driver can. */
   kubeconfig(): Promise<string>;
-  /** Builds the Dockerfile in `folder` and makes the image known to every node. */
+  /** Builds the Dockerfile in `folder` and loads the image into every node. */
   buildAndLoadImage(image: string, folder: string): Promise<void>;
-  /** A power cut: nothing is told, nothing is flushed. */
+  /** Simulates a power cut: processes get no signal to shut down and flush nothing. */
   stopNode(node: string): Promise<void>;
   startNode(node: string): Promise<void>;
-  /** Every process of the node stops as in a paused virtual machine, and goes on. */
+  /** Pauses every process on the node, as in a suspended virtual machine, until `thawNode`. */
   freezeNode(node: string): Promise<void>;
   thawNode(node: string): Promise<void>;
-  /** No packet passes between the two. */
+  /** Drops all packets between the two nodes. */
   cutLink(node: string, other: string): Promise<void>;
-  /** Undoes every cut. */
+  /** Restores every link that was cut. */
   heal(): Promise<void>;
-  /** Nodes that run pods. */
+  /** Returns the nodes that can run pods. */
   nodes(): Promise<readonly Node[]>;
 }

@@ -1,6 +1,7 @@
 /**
- * Faults under load. Writers keep a ledger of what was acknowledged; afterwards every acknowledged key is there, and
- * no read ever went backwards, and no term had two primaries. Refused-write times are printed.
+ * Injects faults under load while writers record every acknowledged write. Afterward, every acknowledged key must
+ * exist, no read may have returned stale data, and no term may have had two primaries. Prints how long writes were
+ * unavailable.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
@@ -49,7 +50,7 @@ afterAll(async () => {
   await namespace.drop();
 });
 
-/** A primary on another node than the clients, as the members say: status may lag. */
+/** Returns a primary that is not on the clients' node. It asks the members, because the status may lag. */
 async function victim(): Promise<{ readonly pod: string; readonly node: string }> {
   for (const { member, role } of await knownMembers(load)) {
     if (role !== 'master') continue;
@@ -58,7 +59,7 @@ async function victim(): Promise<{ readonly pod: string; readonly node: string }
     const node = String(spec?.['nodeName']);
     if (node !== nodes[0].name) return { pod, node };
   }
-  // All primaries are beside the clients: hand one over.
+  // All primaries are on the clients' node, so request a switchover.
   const { status } = await namespace.cluster('shop');
   const [shard] = status.shards;
   const token = String(Date.now());
@@ -128,7 +129,7 @@ test("the primary's node is frozen", async () => {
   }
 });
 
-test("the power of the primary's node is cut", async () => {
+test("the primary's node loses power", async () => {
   const { node } = await victim();
   try {
     expectNothingLost(await underLoad('power cut', () => cluster.stopNode(node)));

@@ -1,6 +1,6 @@
 /**
- * The node of a primary loses power and leaves Kubernetes, and the member's volume with it. Without a person the member
- * gets a new one where there is a node, and the shard is whole again; nothing acknowledged is lost.
+ * Powers off a primary's node and removes it from Kubernetes, which also loses the member's volume. The operator must
+ * rebuild the member on a new volume on another node without manual action. No acknowledged write may be lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
@@ -9,7 +9,7 @@ import { driver } from './choose-driver.ts';
 import { underLoad } from './load.ts';
 import { eventually, kubectl, sleep } from './shell.ts';
 
-/** For so long a reading of the nodes serves the operator when it chooses zones. */
+/** How long the operator caches the node list when it chooses zones. */
 const NODES_READ_MS = 1000;
 
 const cluster = driver();
@@ -37,7 +37,7 @@ async function shard() {
   return first;
 }
 
-/** Resolves when the member votes with a disk of another id, and all are healthy. */
+/** Resolves when the member is a voter with a new `memberId` and the cluster is healthy. */
 async function isReplaced(name: string, memberId: string | undefined): Promise<void> {
   await eventually(`${name} is a new member`, 240_000, async () => {
     const { members, state } = await shard();
@@ -60,7 +60,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
       const startedMs = performance.now();
       await cluster.stopNode(node);
       await kubectl(['delete', 'node', node]);
-      // As Kubernetes does itself a minute later.
+      // Kubernetes would delete the pod itself a minute later.
       await namespace.kubectl('delete', 'pod', `${primary}-0`, '--force', '--wait=false');
       await isReplaced(primary, lost?.memberId);
       console.log(
@@ -82,7 +82,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
   }
 });
 
-test('a cluster that is made right after a zone has come is spread over it', async () => {
+test('a cluster that is created right after a zone becomes available requires zone spreading', async () => {
   const node = await nodeOf('shop-0001-l01');
   const spreadOf = async (name: string): Promise<string> => {
     await namespace.apply(memoryCluster(name, { suspend: true }));

@@ -1,4 +1,4 @@
-/** What users of MemoryDB know, one to one: the manifests of examples/how-to, and their clients. */
+/** Applies the manifests in examples/how-to, which mirror a MemoryDB setup, and runs their example clients. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -56,7 +56,7 @@ test('ioredis as a cluster client with TLS and reads from replicas', async () =>
   expect(said).toMatch(/name: 'Ada'/);
 });
 
-test('a Deployment has endpoint, CA and password: the line of its manifest gets an answer', async () => {
+test('the example Deployment has the endpoint, CA and password, and the command in its manifest returns PONG', async () => {
   await namespace.kubectl('rollout', 'status', 'deployment/my-app', '--timeout=120s');
   const [, line = ''] = /^# +(kubectl exec .+)$/m.exec(program('4-app.yaml')) ?? [];
   const terminal = await Terminal.open(namespace);
@@ -67,7 +67,7 @@ test('a Deployment has endpoint, CA and password: the line of its manifest gets 
   }
 });
 
-test('fields that do nothing yet are listed', async () => {
+test('the status lists the fields that have no effect yet', async () => {
   const { status } = await namespace.cluster(CLUSTER);
   expect(status.inactiveFields).toEqual(['snapshotRetentionLimit', 'snapshotWindow']);
   expect(status.effective?.engineVersion).toBe('7.0');

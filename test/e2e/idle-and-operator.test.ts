@@ -1,11 +1,13 @@
-/** An operator that has nothing to do writes nothing; one that is restarted restarts nobody. */
+/**
+ * Checks that an idle operator writes no objects, and that restarting or upgrading the operator restarts no members.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { farWindow } from './far-window.ts';
 import { eventually, kubectl, sleep } from './shell.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
 
-/** IDLE_MINUTES=10 for the full length. */
+/** Set IDLE_MINUTES=10 for the full-length test. */
 const IDLE_MS = Number(process.env['IDLE_MINUTES'] ?? 1) * 60_000;
 const KINDS =
   'memoryclusters,users.holdfast.dev,acls,statefulsets,pods,persistentvolumeclaims,services,' +
@@ -31,7 +33,7 @@ afterAll(async () => {
   await namespace.drop();
 });
 
-/** resourceVersion by kind and name. */
+/** Returns the resourceVersion of each object, by kind and name. */
 async function versions(): Promise<Readonly<Record<string, string>>> {
   const objects = await namespace.list(KINDS);
   return Object.fromEntries(
@@ -59,7 +61,7 @@ async function deploymentReady(): Promise<void> {
   await system(...words, '--timeout=180s');
 }
 
-/** The operator's Lease is held by a pod that is there. */
+/** Waits until an existing pod holds the operator's Lease. */
 async function someoneLeads(): Promise<void> {
   await eventually('a replica of the operator leads', 90_000, async () => {
     const path = 'jsonpath={.items[*].spec.holderIdentity}';
@@ -70,8 +72,8 @@ async function someoneLeads(): Promise<void> {
   });
 }
 
-test('while nothing happens nothing is written but Leases', async () => {
-  // What the last write set off (Events, endpoints) has come to rest when two looks are the same.
+test('an idle operator writes nothing except Leases', async () => {
+  // Follow-up changes (Events, endpoints) have finished when two consecutive polls match.
   await eventually('the namespace is at rest', 120_000, async () => {
     const before = await versions();
     await sleep(5000);

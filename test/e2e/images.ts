@@ -1,6 +1,6 @@
 /**
- * The two images of a run: ours, and one with clients. Their tags are digests of what they are made from, so a run
- * builds only what has changed, and every test file computes the same names.
+ * Names the two images of an e2e run: Holdfast and the test clients. Each tag is a digest of the image's sources, so a
+ * run rebuilds only changed images and every test file computes the same names.
  */
 import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -13,7 +13,7 @@ const CLIENTS_FOLDER = join(import.meta.dirname, 'clients');
 const PROGRAM_FOLDERS = ['python', 'javascript'].map((name) => join(ROOT, 'test', 'wire', name));
 export const PROJECT_FOLDER = ROOT;
 
-/** E2E_IMAGE names an image that is there already: nothing is built then. */
+/** Returns the Holdfast image name. If `E2E_IMAGE` names an existing image, no image is built. */
 export function holdfastImage(): string {
   const given = process.env['E2E_IMAGE'] ?? '';
   if (given !== '') return given;
@@ -28,7 +28,7 @@ export function holdfastImage(): string {
   return `holdfast:e2e-${digest(files.map((name) => join(ROOT, name)))}`;
 }
 
-/** The same image by its full name, which for Kubernetes is another one. */
+/** Returns the fully qualified name of the same image, which Kubernetes treats as an image change. */
 export function imageByAnotherName(): string {
   const image = holdfastImage();
   return image.includes('/') ? image : `docker.io/library/${image}`;
@@ -41,7 +41,7 @@ export function clientsImage(): string {
     : given;
 }
 
-/** Makes the folder that the image with clients is built from. */
+/** Creates the build context of the clients image and returns its path. */
 export function makeClientsFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-clients-'));
   cpSync(CLIENTS_FOLDER, folder, { recursive: true });

@@ -1,4 +1,4 @@
-/** From a manifest to a cluster that serves, over three zones, and what its status says. */
+/** Creates clusters from manifests and checks their readiness, zone spread, status and object names. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
@@ -42,11 +42,11 @@ test('three shards of a primary and a replica are ready, spread over three zones
   expect(spread).toMatchObject({ status: 'True', reason: 'Spread' });
 });
 
-test('no probe of a pod that starts has made a Warning', async () => {
+test('starting pods cause no Unhealthy warnings from probes', async () => {
   expect(await namespace.kubectl('get', 'events', '--field-selector', 'reason=Unhealthy')).toBe('');
 });
 
-test('what is made has the documented names', async () => {
+test('the created objects have the documented names', async () => {
   const names = async (kind: string): Promise<string[]> =>
     (await namespace.list(kind, 'holdfast.dev/cluster=shop')).map(({ metadata }) => metadata.name);
   expect(await names('service')).toEqual([
@@ -68,7 +68,7 @@ test('what is made has the documented names', async () => {
   expect(reasons).toEqual(expect.arrayContaining(['ShardFormed', 'AllSlotsServed']));
 });
 
-test('a shard without replicas is as durable, over three zones', async () => {
+test('a shard without replicas still has three members in three zones', async () => {
   await namespace.apply(memoryCluster('lean', { numShards: 3, numReplicasPerShard: 0 }));
   const readyMs = await namespace.ready('lean');
   console.log(`e2e: 3 shards x 1: Ready after ${readyMs} ms`);
@@ -81,7 +81,7 @@ test('a shard without replicas is as durable, over three zones', async () => {
   }
 });
 
-test('a single shard has a Service for its primary, and plain text on request', async () => {
+test('a single-shard cluster has a Service for its primary, and TLS can be disabled', async () => {
   await namespace.apply(memoryCluster('plain', { numShards: 1, tlsEnabled: false }));
   await namespace.ready('plain');
   await namespace.settled('plain');

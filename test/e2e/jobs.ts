@@ -1,28 +1,32 @@
-/** Pipelines, blocked clients and subscribers (clients/jobs.mjs and jobs.py) through a change, and what they saw. */
+/**
+ * Runs pipelines, blocking commands and subscribers (clients/jobs.mjs and jobs.py) during a cluster change, and checks
+ * their results.
+ */
 import { expect } from 'vitest';
 import type { Load } from './load.ts';
 import { eventually } from './shell.ts';
 
-/** What happened under one hash tag. */
+/** The results for one hash tag. */
 interface Lane {
-  /** Jobs whose RPUSH was acknowledged, and those that BLMOVE gave. */
+  /** The jobs whose RPUSH was acknowledged. `taken` has the jobs that BLMOVE returned. */
   readonly added: readonly string[];
   readonly taken: readonly string[];
-  /** The two lists at the end. */
+  /** The final contents of the two lists. */
   readonly waiting: readonly string[];
   readonly done: readonly string[];
-  /** Numbers whose SPUBLISH was acknowledged, and those that each subscription heard. */
+  /** The numbers whose SPUBLISH was acknowledged. `subscriptions` has the numbers that each subscription received. */
   readonly published: readonly number[];
   readonly subscriptions: readonly (readonly number[])[];
-  /** What the library did not handle by itself. */
+  /** The errors that the client library did not handle itself. */
   readonly errors: readonly string[];
 }
 
 const PROGRAMS = { ioredis: ['node', 'jobs.mjs'], 'redis-py': ['python3', 'jobs.py'] };
 
 /**
- * All of them get on before `change` and after it, no job is lost, and messages keep their order.
- * @returns how many messages subscriptions have missed, as they may when a link between members breaks
+ * Checks that all clients make progress before and after `change`, that no job is lost, and that messages stay in
+ * order.
+ * @returns the number of messages that subscriptions missed, which can happen when a link between members breaks.
  */
 export async function withJobs(
   { pod, settings }: Load,
@@ -34,7 +38,7 @@ export async function withJobs(
     return { library, program: pod.start(words, { ...settings, PREFIX }) };
   });
   for (const { library, program } of running) {
-    await eventually(`jobs of ${library} get on`, 90_000, async () => {
+    await eventually(`jobs of ${library} make progress`, 90_000, async () => {
       if (program.failure !== '') throw new Error(program.failure);
       return program.lines.at(0);
     });
@@ -46,7 +50,7 @@ export async function withJobs(
     const missed = lanes.flatMap(missedMessages).length;
     console.log(
       `e2e: ${what}, ${library}: ${count('added')} jobs added, ${count('taken')} taken, ` +
-        `${count('published')} messages, ${count('subscriptions')} heard, ${missed} missed while subscribed, ` +
+        `${count('published')} messages, ${count('subscriptions')} received, ${missed} missed while subscribed, ` +
         `${count('errors')} errors`,
       ...new Set(lanes.flatMap(({ errors }) => errors.map((error) => error.slice(0, 90)))),
     );
@@ -58,7 +62,10 @@ export async function withJobs(
   return (await Promise.all(judged)).reduce((a, b) => a + b);
 }
 
-/** Libraries send again what had no reply, so a job may be there twice, or be done without anybody having been told. */
+/**
+ * Describes lost or misordered jobs. Libraries resend commands that got no reply, so a job may be duplicated, or be in
+ * `done` but not in `taken`.
+ */
 function lostJobs({ added, taken, waiting, done }: Lane): readonly string[] {
   const kept = new Set([...waiting, ...done]);
   const lost = added.filter((job) => !kept.has(job)).map((job) => `job ${job} is lost`);
@@ -66,12 +73,15 @@ function lostJobs({ added, taken, waiting, done }: Lane): readonly string[] {
   for (const job of taken) {
     next = done.indexOf(job, next) + 1;
     if (next === 0)
-      return [...lost, `job ${job} was taken, but is not in its place among the done`];
+      return [...lost, `job ${job} was taken, but is missing or out of order in the done list`];
   }
   return lost;
 }
 
-/** Of each subscription the acknowledged messages, as they first came. Others may come at any time. */
+/**
+ * Returns each subscription's acknowledged messages in order of first arrival. Unacknowledged messages may arrive at
+ * any time, so they are ignored.
+ */
 function heardOf({ published, subscriptions }: Lane): readonly (readonly number[])[] {
   const acknowledged = new Set(published);
   return subscriptions.map((all) => [...new Set(all)].filter((n) => acknowledged.has(n)));
@@ -79,11 +89,13 @@ function heardOf({ published, subscriptions }: Lane): readonly (readonly number[
 
 function lateMessages(lane: Lane): readonly string[] {
   return heardOf(lane).flatMap((heard) =>
-    heard.filter((n, at) => at > 0 && n < heard[at - 1]).map((n) => `message ${n} was overtaken`),
+    heard
+      .filter((n, at) => at > 0 && n < heard[at - 1])
+      .map((n) => `message ${n} arrived out of order`),
   );
 }
 
-/** Acknowledged ones between the first and the last that a subscription heard. */
+/** Returns the acknowledged messages that a subscription missed between the first and last that it received. */
 function missedMessages(lane: Lane): readonly number[] {
   return heardOf(lane).flatMap((heard) => {
     const [first, last] = [Math.min(...heard), Math.max(...heard)];

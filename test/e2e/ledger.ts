@@ -1,15 +1,15 @@
-/** What the writers wrote down, and what it proves. */
+/** Checks the ledger, the record of writes and reads that a test client prints, for lost writes and stale reads. */
 import { Registers } from '../history/registers.ts';
 
 export interface Verdict {
   readonly acknowledged: number;
   readonly unknown: number;
   readonly reads: number;
-  /** Acknowledged keys that could not be read at the end, and reads that break the rules, in words. */
+  /** Descriptions of inconsistent reads and of acknowledged keys that could not be read at the end. */
   readonly violations: readonly string[];
-  /** The longest time in which a worker, which speaks to one shard, had no write acknowledged. */
+  /** The longest interval between two acknowledged writes of a worker. Each worker uses one shard. */
   readonly refusedWriteMs: number;
-  /** Why outcomes are unknown: what clients were told, each once. */
+  /** The distinct errors of the writes whose outcome is unknown. */
   readonly errors: readonly string[];
 }
 
@@ -31,16 +31,16 @@ type Line =
     }
   | { readonly op: 'end'; readonly unread: number };
 
-/** Throws with the text of a line that is none: something on its way from the pod changed it. */
+/** Parses a ledger line. The error quotes an invalid line, which was probably corrupted on its way from the pod. */
 function parse(text: string): Line {
   try {
     return JSON.parse(text) as Line;
   } catch (cause) {
-    throw new Error(`not a line of a ledger: ${JSON.stringify(text.slice(0, 300))}`, { cause });
+    throw new Error(`invalid ledger line: ${JSON.stringify(text.slice(0, 300))}`, { cause });
   }
 }
 
-/** Judges the lines of one program (one clock). */
+/** Evaluates the ledger of one program. All timestamps must come from the same clock. */
 export function judgeLedger(lines: readonly string[]): Verdict {
   const registers = new Registers();
   const acks = new Map<string, number[]>();
@@ -64,7 +64,7 @@ export function judgeLedger(lines: readonly string[]): Verdict {
     }
   }
   const violations = registers.violations();
-  if (unread === null) violations.push('the program did not come to its end');
+  if (unread === null) violations.push('the program did not finish');
   else if (unread > 0) violations.push(`${unread} acknowledged keys could not be read at the end`);
   let refusedWriteMs = 0;
   for (const times of acks.values()) {

@@ -1,4 +1,4 @@
-/** A fault under load: writers keep a ledger of what was acknowledged, over the fault and for a while after it. */
+/** Injects a fault under load. Writers record every acknowledged write during the fault and for a while afterward. */
 import type { ClientPod, RunningProgram } from './client-pod.ts';
 import type { Namespace } from './cluster.ts';
 import { judgeLedger } from './ledger.ts';
@@ -6,23 +6,23 @@ import type { Verdict } from './ledger.ts';
 import { eventually, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
-/** Long enough after the beginning of a fault to see it. */
+/** The minimum duration of the load after a fault begins, long enough to observe its effect. */
 const SECONDS = Number(process.env['E2E_SECONDS'] ?? 12);
-/** And after one that was waited for, as long as clients need to notice its end. */
+/** The minimum duration of the load after `fault` resolves, long enough for clients to notice the recovery. */
 const SECONDS_AFTER = 4;
-/** Writes of each fault's run, both clients together: E2E_KEYS=20000 for the full length. */
+/** The minimum number of writes for each fault, across both clients. Set E2E_KEYS=20000 for the full-length test. */
 const KEYS = Number(process.env['E2E_KEYS'] ?? 1000);
 
 export interface Load {
   readonly namespace: Namespace;
   readonly pod: ClientPod;
-  /** How the clients get in. */
+  /** The clients' connection settings, as environment variables. */
   readonly settings: Readonly<Record<string, string>>;
-  /** The cluster is a plain one: clients know no members, and go where the Service leads them. */
+  /** True for standalone mode, in which clients do not discover members and connect only through the Service. */
   readonly plain?: boolean;
 }
 
-/** What probe.mjs saw of a shard. */
+/** The result of probe.mjs for one shard. */
 interface Served {
   readonly refusedMs: number;
 }
@@ -31,11 +31,11 @@ interface Served {
 export interface KnownMember {
   readonly member: string;
   readonly role: 'master' | 'replica';
-  /** '' when the name that clients are told has none. */
+  /** The IP address of the member's advertised hostname, or '' if it does not resolve. */
   readonly address: string;
 }
 
-/** What a new client learns of the members. */
+/** Returns the members as a new client discovers them. */
 export async function knownMembers({ pod, settings }: Load): Promise<readonly KnownMember[]> {
   const lines = await pod.exec(['node', 'members.mjs'], settings);
   return lines
@@ -44,9 +44,9 @@ export async function knownMembers({ pod, settings }: Load): Promise<readonly Kn
     .map((line) => JSON.parse(line) as KnownMember);
 }
 
-/** Waits until clients find every member at its Service, whose address stays when the pod is made again. */
+/** Waits until every member is advertised at its Service's address, which does not change when the pod is recreated. */
 export async function addressesStay(load: Load): Promise<readonly KnownMember[]> {
-  return eventually('clients are told addresses that stay', 120_000, async () => {
+  return eventually('members are advertised at stable addresses', 120_000, async () => {
     const services = await load.namespace.list('services');
     const addresses = new Map(
       services.map(({ metadata, spec }) => [metadata.name, spec?.['clusterIP']]),
@@ -58,7 +58,7 @@ export async function addressesStay(load: Load): Promise<readonly KnownMember[]>
   });
 }
 
-/** The ledgers of an ioredis and a redis-py program, in this order; what they saw is printed. */
+/** Runs `fault` while an ioredis and a redis-py program write. Prints and returns their results, in that order. */
 export async function underLoad(
   load: Load,
   what: string,
@@ -74,7 +74,7 @@ export async function underLoad(
     PREFIX: `py-${run}`,
     WORKERS: '3',
   });
-  // In the full sizes most members and slots are others by the end than those that the probe knows.
+  // Skip the probe in the full-size tests, which change most of the members and slots that it discovers at startup.
   const probe = plain || IS_FULL ? null : pod.start(['node', 'probe.mjs'], settings);
   const programs: readonly RunningProgram[] = [js, py];
   for (const program of programs) {
@@ -82,20 +82,20 @@ export async function underLoad(
       acknowledgedBy([program]) > 0 ? true : undefined,
     );
   }
-  await eventually('a quarter is written', 600_000, async () =>
+  await eventually('a quarter of the keys are written', 600_000, async () =>
     acknowledgedBy(programs) >= KEYS / 4 ? true : undefined,
   );
   const beganMs = performance.now();
   await fault();
   const leftMs = beganMs + SECONDS * 1000 - performance.now();
   await sleep(Math.max(leftMs, SECONDS_AFTER * 1000));
-  await eventually('enough is written', 600_000, async () =>
+  await eventually('all keys are written', 600_000, async () =>
     acknowledgedBy(programs) >= KEYS ? true : undefined,
   );
   if (probe !== null) {
     const served = (await probe.stop()).map((line) => JSON.parse(line) as Served);
     const longest = Math.max(...served.map(({ refusedMs }) => refusedMs));
-    console.log(`e2e: ${what}: no member of a shard acknowledged for at most ${longest} ms`);
+    console.log(`e2e: ${what}: longest time in which a shard acknowledged no write: ${longest} ms`);
   }
   const verdicts: Verdict[] = [];
   for (const program of programs) {

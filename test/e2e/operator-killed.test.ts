@@ -1,6 +1,7 @@
 /**
- * The operator that leads is killed with -9 at random moments of 3 → 5 → 3 shards, under load: each change comes to its
- * end, and nothing acknowledged is lost. Only with E2E_FULL; E2E_SEED gives the moments of a former run.
+ * Kills the leading operator with SIGKILL at random times while a cluster under load scales from 3 to 5 shards and
+ * back. Each change must complete, and no acknowledged write may be lost. Runs only with `E2E_FULL`; `E2E_SEED` repeats
+ * the kill times of an earlier run.
  */
 import { randomInt } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -15,17 +16,20 @@ import { eventually, kubectl, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const KILLS = 20;
-/** How long an operator leads at most before it is killed. */
+/** The maximum time for which an operator leads before it is killed. */
 const MOST_LIFE_MS = 3000;
 const SEED = Number(process.env['E2E_SEED'] ?? randomInt(2 ** 31));
-/** In the operator's pod, which has no other process of Node. */
+/** A shell command that kills every Node process. In the operator's pod, the operator is the only one. */
 const KILL = `for p in /proc/[0-9]*; do case $(readlink $p/exe) in */node) kill -9 \${p#/proc/};; esac; done`;
 
 function system(...words: string[]): Promise<string> {
   return kubectl(['-n', SYSTEM_NAMESPACE, ...words]);
 }
 
-/** A pod that is deleted stops in good order, and process 1 cannot be killed from within: so Node must not be it. */
+/**
+ * Makes the operator killable. Deleting a pod shuts it down gracefully, and PID 1 cannot be killed from inside its
+ * container, so a shared process namespace gives Node another PID.
+ */
 async function setKillable(shareProcessNamespace: true | null): Promise<void> {
   const deployment = (await system('get', 'deployments', '-o', 'name')).trim();
   const patch = { spec: { template: { spec: { shareProcessNamespace } } } };
@@ -38,13 +42,14 @@ function holder(): Promise<string> {
 }
 
 async function kill(pod: string): Promise<void> {
-  // The shell may end with the container; whether it has done its work, the pod says.
+  // The shell may die with the container, so check the pod's status to see whether the kill worked.
   await system('exec', pod, '--', 'sh', '-c', KILL).catch(() => '');
   await eventually(`${pod} was killed`, 60_000, async () => {
     const codes = await system('get', 'pod', pod, '-o', 'jsonpath={..terminated.exitCode}');
     return codes.includes('137') ? true : undefined;
   });
-  // Kubernetes would start it again after ever longer waits, and a change would get on unseen until its Lease is over.
+  // Delete the pod and release its Lease. Otherwise Kubernetes restarts it with a growing backoff, and the change
+  // progresses unobserved until the Lease expires.
   await system('delete', 'pod', pod, '--grace-period=1');
   const path = '/spec/holderIdentity';
   const release = JSON.stringify([
@@ -57,7 +62,7 @@ async function kill(pod: string): Promise<void> {
   );
 }
 
-describe.runIf(IS_FULL)('an operator that is killed', () => {
+describe.runIf(IS_FULL)('killing the operator', () => {
   const random = new Prng(SEED);
   let namespace: Namespace;
   let kills = 0;
@@ -76,7 +81,7 @@ describe.runIf(IS_FULL)('an operator that is killed', () => {
     await namespace.drop();
   });
 
-  /** Each direction gets its share of the kills. */
+  /** Changes the shard count, using at most half of the kills so that both directions get some. */
   async function reshard(numShards: number): Promise<void> {
     const change = await Change.begin(namespace, 'shop', { numShards });
     for (const most = Math.min(KILLS, kills + KILLS / 2); kills < most; kills++) {
@@ -91,7 +96,7 @@ describe.runIf(IS_FULL)('an operator that is killed', () => {
     await expectShards(namespace, 'shop', numShards);
   }
 
-  test(`${KILLS} times leaves no change of shards unfinished`, { timeout: 3_600_000 }, async () => {
+  test(`${KILLS} times leaves no resharding unfinished`, { timeout: 3_600_000 }, async () => {
     const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
     const load = { namespace, pod, settings: { HOST: 'shop', PACE_MS: '100' } };
     const isDone = (): boolean => kills === KILLS;

@@ -1,7 +1,7 @@
 /**
- * The blocks of README and docs about running a cluster, pasted one after the other as in the life of one: each test
- * goes on where the last has ended. The chart is installed anew for it, and afterwards as the set-up had it.
- * Only with E2E_FULL=1.
+ * Runs the code blocks of the README and the manual in the order of a cluster's life cycle. Each test continues from
+ * the state that the previous one left. The chart is reinstalled for these tests and restored afterward. Runs only with
+ * E2E_FULL=1.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ const MONITORING_KINDS = ['PodMonitor', 'ServiceMonitor', 'PrometheusRule'];
 
 let namespace: Namespace;
 let terminal: Terminal;
-/** In the namespace of the operator, beside the chart. */
+/** A terminal in the operator's namespace, with the chart in its folder. */
 let administrator: Terminal;
 
 beforeAll(async () => {
@@ -53,7 +53,7 @@ async function memberIds(): Promise<ReadonlyMap<string, string | undefined>> {
   );
 }
 
-/** After `action` these members vote with new disks, the others with those that they had, and the key is there. */
+/** Checks that `action` gives exactly the named voters a new `memberId`, and that the test key survives. */
 async function expectReplaced(
   names: readonly string[],
   action: () => Promise<unknown>,
@@ -69,7 +69,7 @@ async function expectReplaced(
   expect(await ask('shop', 'get greeting')).toBe('hello\n');
 }
 
-test('README: the chart is installed, and makes a first cluster', async () => {
+test('README: install the chart and create a first cluster', async () => {
   const image = { 'repository=holdfast': `repository=${REPOSITORY}`, 'tag=dev': `tag=${TAG}` };
   const install = withReal(lineOf('README.md', 'helm install'), image);
   expect(await administrator.paste(install)).toContain('STATUS: deployed');
@@ -77,7 +77,7 @@ test('README: the chart is installed, and makes a first cluster', async () => {
   await namespace.settled('shop');
 });
 
-test('KUBECTL: the package is a plugin of kubectl, which tells how the cluster is', async () => {
+test("kubectl plugin: install the package and show the cluster's status", async () => {
   await terminal.paste(`npm pack '${PROJECT_FOLDER}'`);
   const install = blockOf('docs/KUBECTL.md', 'npm install --global');
   expect(await terminal.paste(install)).toContain('shop is healthy');
@@ -87,7 +87,7 @@ test('KUBECTL: the package is a plugin of kubectl, which tells how the cluster i
   expect(said).toContain('Secret    shop-connection');
 });
 
-test('KUBECTL: a look into the data, also as a user', async () => {
+test('kubectl plugin: connect to a cluster, also as a named user', async () => {
   const [look, asUser] = blockOf('docs/KUBECTL.md', 'holdfast connect').split(/\n(.*)/s);
   expect(await terminal.paste(look, 'get greeting\n')).toMatch(/^hello$/m);
   await namespace.apply(
@@ -101,7 +101,7 @@ test('KUBECTL: a look into the data, also as a user', async () => {
   expect(await ask('shop', 'acl whoami')).toBe('app-user\n');
 });
 
-test('BACKUP: into a volume', async () => {
+test('backups: back up to a volume', async () => {
   expect(await ask('shop', 'set session ann ex 3600')).toBe('OK\n');
   await terminal.paste('kubectl apply -f -', blockOf('docs/BACKUP.md', 'PersistentVolumeClaim'));
   const said = await terminal.paste(blockOf('docs/BACKUP.md', 'kubectl wait snapshot'));
@@ -110,7 +110,7 @@ test('BACKUP: into a volume', async () => {
   expect(status?.['manifest']).toMatch(/^shop\/.+\/before-the-sale-\w+\.json$/);
 });
 
-test('BACKUP: clusters from it, whose keys expire at their time or later', async () => {
+test('backups: restore with the original or with shifted expiry times', async () => {
   const expiryIn = async (cluster: string): Promise<number> => {
     await namespace.ready(cluster);
     expect(await ask(cluster, 'get greeting')).toBe('hello\n');
@@ -126,17 +126,17 @@ test('BACKUP: clusters from it, whose keys expire at their time or later', async
   await namespace.kubectl('delete', 'memorycluster', 'shifted');
 });
 
-test('OPERATING: a member gets a new volume by hand', async () => {
+test("operations: replace a member's volume manually", async () => {
   const line = blockOf('docs/OPERATING.md', 'delete pod shop-0001-002-0$');
   await expectReplaced(['shop-0001-002'], () => terminal.paste(line));
 });
 
-test('OPERATING: a shard that lost its majority goes on with who is left', async () => {
+test('operations: recover a shard that lost its majority from the surviving member', async () => {
   const lose = blockOf('docs/OPERATING.md', 'shop-0001-002-0 --force');
   const read = blockOf('docs/OPERATING.md', 'QuorumHealthy');
   const order = blockOf('docs/OPERATING.md', 'unsafe-recover');
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
-    // at once, or the first is replaced before the second is lost
+    // Delete both at once. Otherwise the first member is replaced before the second is lost.
     await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
     const entry = await eventually('the message has the order', 120_000, async () => {
       const message = await terminal.paste(read);
@@ -150,7 +150,7 @@ test('OPERATING: a shard that lost its majority goes on with who is left', async
   );
 });
 
-test('OPERATING: with the key for disks, what is written cannot be read there', async () => {
+test('operations: with encryption at rest, new writes are not readable on disk', async () => {
   const isReadable = async (value: string): Promise<boolean> => {
     expect(await ask('shop', `set card ${value}`)).toBe('OK\n');
     const [{ primary }] = (await namespace.cluster('shop')).status.shards;
@@ -163,7 +163,7 @@ test('OPERATING: with the key for disks, what is written cannot be read there', 
   expect(await isReadable('written-after')).toBe(false);
 });
 
-test('CONNECTING: a plain cluster takes any keys in one command', async () => {
+test('connecting: standalone mode accepts keys of different slots in one command', async () => {
   const other = await Namespace.create('e2e-pages-plain');
   onTestFinished(() => other.drop());
   const manifest = blockOf('docs/CONNECTING.md', 'clusterMode: false');
@@ -172,7 +172,7 @@ test('CONNECTING: a plain cluster takes any keys in one command', async () => {
   expect(await ask(`shop -n ${other.name}`, 'mset a 1 b 2')).toBe('OK\n');
 });
 
-/** Where no Prometheus operator is installed, the API server learns this kind of it, with any fields. */
+/** Defines a schemaless CRD for a Prometheus operator kind, unless it is already installed. */
 async function defineMonitoringKind(kind: string): Promise<void> {
   const group = 'monitoring.coreos.com';
   const plural = `${kind.toLowerCase()}s`;
@@ -189,7 +189,7 @@ async function defineMonitoringKind(kind: string): Promise<void> {
   await eventually(`${name} is served`, 60_000, () => kubectl(['get', name]));
 }
 
-test('MONITORING: the chart brings rules, dashboards, and monitors that find what to scrape', async () => {
+test('monitoring: the chart installs rules, dashboards, and monitors whose selectors match', async () => {
   for (const kind of MONITORING_KINDS) await defineMonitoringKind(kind);
   await administrator.paste('cat > monitoring.yaml', blockOf('docs/MONITORING.md', 'podMonitor'));
   await administrator.paste(blockOf('docs/MONITORING.md', 'helm upgrade'));
@@ -208,7 +208,7 @@ test('MONITORING: the chart brings rules, dashboards, and monitors that find wha
   expect(dashboards.trim().split('\n')).toHaveLength(3);
 });
 
-test('UPGRADING: one command, and the cluster follows to the new image', async () => {
+test('upgrading: after helm upgrade, the operator and the cluster move to the new image', async () => {
   const next = `${holdfastImage()}-next`;
   const folder = join(administrator.folder, 'next');
   mkdirSync(folder);
@@ -225,6 +225,6 @@ test('UPGRADING: one command, and the cluster follows to the new image', async (
   await expect.poll(() => terminal.paste(members), patience).toBe(`${next} ${next} ${next}`);
   await namespace.settled('shop');
   expect(await ask('shop', 'get greeting')).toBe('hello\n');
-  // what was set before stays
+  // The upgrade keeps the earlier values.
   expect(await administrator.paste('kubectl get podmonitors')).toContain('-members');
 });

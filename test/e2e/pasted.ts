@@ -1,4 +1,4 @@
-/** The shell that people paste commands of our documents into. */
+/** Simulates a user's terminal, to run the commands in the documentation exactly as written. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import type { Namespace } from './cluster.ts';
 import { kubectl, run } from './shell.ts';
 
-/** A shell in an empty folder, whose kubectl works in one namespace. What npm installs globally stays in there. */
+/** A shell in an empty temporary folder, with kubectl set to one namespace. Global npm installs go into that folder. */
 export class Terminal {
   readonly folder: string;
   readonly #running: ChildProcess[] = [];
@@ -26,7 +26,7 @@ export class Terminal {
     return terminal;
   }
 
-  /** Runs lines to their end, with `input` as what is typed meanwhile; what they printed. */
+  /** Runs the lines with `input` on stdin, and returns their output. */
   paste(lines: string, input = ''): Promise<string> {
     const environment = {
       KUBECONFIG: this.#kubeconfig,
@@ -39,7 +39,7 @@ export class Terminal {
     });
   }
 
-  /** Runs a line that goes on until the terminal is closed; its first line of output. */
+  /** Starts a command that runs until the terminal is closed, and returns its first output line. */
   leaveRunning(line: string): Promise<string> {
     const child = spawn('bash', ['-c', `exec ${line}`], {
       cwd: this.folder,
@@ -50,7 +50,7 @@ export class Terminal {
     return new Promise((resolve, reject) => {
       createInterface({ input: child.stdout }).once('line', resolve);
       child.once('error', reject);
-      child.once('exit', (code) => reject(new Error(`${line} ended with ${String(code)}`)));
+      child.once('exit', (code) => reject(new Error(`${line} exited with code ${String(code)}`)));
     });
   }
 

@@ -1,8 +1,8 @@
-/** A node without power, until Kubernetes has missed it. */
+/** Powers off a node until Kubernetes marks it unreachable, then starts it again. */
 import { driver } from './choose-driver.ts';
 import { kubectl } from './shell.ts';
 
-/** Resolves when the node has been started again; `meanwhile` begins as soon as it is off. */
+/** Runs `meanwhile` as soon as the node is off, and resolves when the node has been started again. */
 export async function withoutPower<T>(node: string, meanwhile: () => Promise<T>): Promise<T> {
   await driver().stopNode(node);
   try {

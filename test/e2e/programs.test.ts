@@ -1,6 +1,6 @@
 /**
- * Programs as people write them with redis-py (clients/programs.py), through the loss of a primary: workers share a
- * queue and a stream, subscribers hear the news, a reader caches.
+ * Runs typical redis-py workloads (clients/programs.py) during a failover: a job queue, a stream with consumer groups,
+ * Pub/Sub and a client-side cache.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod, type RunningProgram } from './client-pod.ts';
@@ -8,22 +8,22 @@ import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { eventually } from './shell.ts';
 
 const PASSWORD = 'app-user-password-0123456789';
-/** How often everybody gets on before the loss, and after it. */
+/** The number of rounds before the failover, and again after it. In a round, every client makes progress. */
 const ROUNDS = 10;
 
-/** A line after each round. */
+/** The line that the program prints after each round. */
 interface Round {
   /** `name:port` of the member that has the keys. */
   readonly primary?: string;
 }
 
-/** The last line, without the lists of what must not be. */
+/** The program's last line, without its lists of violations. */
 interface Verdict {
-  /** Pairs of a publisher and a subscriber whose connections held: nothing may be missed. */
+  /** The number of publisher and subscriber pairs whose connections never broke. They must miss no message. */
   readonly news: { readonly whole: number };
   readonly stream: { readonly takenOver: number };
   readonly cache: {
-    /** For how long after the reply to a write an older value was shown. */
+    /** The longest time for which the cache returned an old value after a write was acknowledged. */
     readonly behindMs: number;
     readonly remembered: number;
   };
@@ -47,7 +47,7 @@ beforeAll(async () => {
 
 afterAll(() => namespace.drop());
 
-/** Waits until everybody has got on with another primary than `lost`; which one. */
+/** Waits for `ROUNDS` rounds with a primary other than `lost`, and returns that primary. */
 function everybodyGetsOn(program: RunningProgram, lost = ''): Promise<string> {
   return eventually('everybody gets on', 120_000, async () => {
     const primaries = program.lines
@@ -57,7 +57,7 @@ function everybodyGetsOn(program: RunningProgram, lost = ''): Promise<string> {
   });
 }
 
-test('queue, news, stream and cache go on through the loss of a primary', async () => {
+test('a queue, Pub/Sub, a stream and a client-side cache keep working through a failover', async () => {
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
   const program = pod.start(['python3', 'programs.py'], settings);
   try {
@@ -76,7 +76,7 @@ test('queue, news, stream and cache go on through the loss of a primary', async 
     stream: { undone: [], pending: [], again: [] },
   });
   expect(verdict.cache.behindMs).toBeLessThan(100);
-  // and there was something to go wrong
+  // Check that the run exercised each behavior.
   expect(verdict.news.whole).toBeGreaterThan(0);
   expect(verdict.stream.takenOver).toBeGreaterThan(0);
   expect(verdict.cache.remembered).toBeGreaterThan(ROUNDS);

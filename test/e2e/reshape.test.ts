@@ -1,6 +1,6 @@
 /**
- * Replicas are added and taken away under load, the last one too, and so are shards: no acknowledged write is lost, no
- * shard ever has fewer than three votes, and what members had goes with them.
+ * Adds and removes replicas, including the last one, and shards under load. No acknowledged write may be lost, a shard
+ * must keep three voters, and the objects of removed members must be deleted.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change, change } from './change.ts';
@@ -29,7 +29,7 @@ afterAll(async () => {
   await namespace.drop();
 });
 
-/** Resolves when exactly these members vote and nothing is left of others. */
+/** Scales the replicas, and checks that exactly the `expected` members remain and are all voters. */
 async function replicas(count: number, expected: readonly string[]): Promise<void> {
   await namespace.kubectl('scale', 'memorycluster', 'shop', `--replicas=${count}`);
   const { shards } = await new Change(namespace, 'shop', `${count} replicas`).inForce();
@@ -42,7 +42,7 @@ async function replicas(count: number, expected: readonly string[]): Promise<voi
   expect(budget.spec).toMatchObject({ minAvailable: 2 });
 }
 
-test('replicas 1, 2, 0 and 1 again, under load', async () => {
+test('scaling from 1 to 2, 0 and 1 replicas under load loses no write', async () => {
   const load = { namespace, pod, settings: { HOST: 'shop' } };
   const shapes: readonly [number, readonly string[]][] = [
     [2, ['shop-0001-001', 'shop-0001-002', 'shop-0001-003']],
@@ -50,7 +50,7 @@ test('replicas 1, 2, 0 and 1 again, under load', async () => {
     [1, ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01']],
   ];
   for (const [count, expected] of shapes) {
-    // Whoever is to leave leads, so that it has to hand over.
+    // Make a member that will be removed the primary, to force a switchover.
     if (count === 0) {
       const token = `shop-0001-003@${Date.now()}`;
       await namespace.kubectl(
@@ -76,7 +76,7 @@ test('replicas 1, 2, 0 and 1 again, under load', async () => {
   expect(services.map(({ metadata }) => metadata.name)).not.toContain('shop-0001-003');
 });
 
-test('shards 1, 3 and 2, under load with pipelines, blocked clients and subscribers', async () => {
+test('scaling from 1 to 3 and 2 shards loses nothing under pipelines, blocking commands and subscribers', async () => {
   await namespace.apply(memoryCluster('wide', { numReplicasPerShard: 0 }));
   await namespace.ready('wide');
   await namespace.settled('wide');

@@ -1,6 +1,7 @@
 /**
- * A change of the template, volumes that cannot be expanded, and the commands restart and rebuild: one member at a
- * time, the primary last after a hand-over, nothing lost.
+ * Tests rolling updates: a pod template change, replacing volumes that cannot be expanded, and the `restart` and
+ * `rebuild` commands. Members are updated one at a time, the primary last and after a switchover, and no write may be
+ * lost.
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -23,7 +24,7 @@ interface StorageClass {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
 }
 
-/** The default class, but for that it expands nothing. */
+/** Returns a copy of the default StorageClass that does not allow volume expansion. */
 async function fixedSizeClass(): Promise<object> {
   const usual = (await namespace.list<StorageClass>('storageclasses')).find(
     ({ metadata }) =>
@@ -52,7 +53,7 @@ function holdfast(...words: string[]): Promise<string> {
   return run(process.execPath, [program, ...words, '-n', namespace.name]);
 }
 
-/** At the first look at which nothing is `Reconciling`, every member must be back. */
+/** Waits until the `Reconciling` condition is gone. Every member must already be available in that same status. */
 async function reconciled(): Promise<void> {
   const { shards } = await eventually('nothing is Reconciling', 240_000, async () => {
     const { status } = await namespace.cluster('shop');
@@ -66,7 +67,7 @@ async function countEvents(reason: string): Promise<number> {
   return reasons.filter((one) => one === reason).length;
 }
 
-test('more memory waits for the window or apply-now, then restarts data members, losing no write', async () => {
+test('a memory increase waits for the maintenance window or apply-now, then restarts the data members without losing a write', async () => {
   const before = await namespace.list('pods', 'holdfast.dev/cluster=shop');
   const resources = { limits: { memory: '640Mi' } };
   const larger = await Change.begin(namespace, 'shop', {
@@ -107,7 +108,7 @@ test('volumes that cannot be expanded are replaced, each once, without losing a 
   });
 });
 
-/** The operator is made again when it has begun. */
+/** Restarts all members, and deletes the operator's pods once the restart has begun. */
 async function restartAll(): Promise<void> {
   const before = await countEvents('RestartingMember');
   await namespace.kubectl('annotate', 'memorycluster', 'shop', 'holdfast.dev/restart=@1');
@@ -127,7 +128,7 @@ async function podUids(): Promise<ReadonlySet<string>> {
 }
 
 test.runIf(IS_FULL)(
-  'a restart of all and a rebuild of the primary wait for no window, and lose no write',
+  'restarting all members and rebuilding the primary ignore the maintenance window and lose no write',
   async () => {
     await change(namespace, 'shop', { maintenanceWindow: farWindow() });
     const [pods, handOvers] = [await podUids(), await countEvents('PrimaryChanged')];
@@ -157,7 +158,7 @@ function evict(member: string): Promise<string> {
   return kubectl(['create', '--raw', path, '-f', '-'], { input });
 }
 
-test('while a member is drained, neither an eviction nor a command takes a second one', async () => {
+test('while one member is drained, neither an eviction nor a command can stop a second one', async () => {
   const node = await namespace.kubectl(
     'get',
     'pod/shop-0001-l01-0',

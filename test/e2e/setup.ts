@@ -1,6 +1,6 @@
 /**
- * Once for all files: builds and loads the images, installs the chart in a namespace of its own. Afterwards the chart
- * is removed, unless E2E_KEEP is set. The chart's CRDs stay, as they do for users.
+ * Global setup of the e2e tests: builds and loads the images, and installs the chart in its own namespace. The teardown
+ * uninstalls the chart unless `E2E_KEEP` is set. The chart's CRDs remain, as they do for users.
  */
 import { join } from 'node:path';
 import { buildImages } from './build-images.ts';
@@ -21,7 +21,7 @@ export async function setup(): Promise<() => Promise<void>> {
   await buildImages(cluster);
   await cluster.heal();
   await refuseOtherOperators();
-  // First the operator, which removes the finalizers of whatever earlier runs left.
+  // Install the operator first, because it removes the finalizers of objects that earlier runs left.
   await install(image);
   await dropNamespaces();
   return async () => {
@@ -39,7 +39,7 @@ async function install(image: string): Promise<void> {
     `image.repository=${image.slice(0, colon)}`,
     `image.tag=${image.slice(colon + 1)}`,
     'logLevel=debug',
-    // Nodes that only have no power stay in Kubernetes, so this concerns the test that takes one out.
+    // This affects only the test that deletes a Node. Nodes that are only powered off remain in Kubernetes.
     'goneNodeSeconds=5',
   ];
   const where = [
@@ -55,7 +55,7 @@ async function install(image: string): Promise<void> {
   console.log(`e2e: helm install took ${Math.round(performance.now() - startedMs)} ms`);
 }
 
-/** Two operators over the same objects would fight. */
+/** Throws if another operator is installed, because two operators would conflict over the same objects. */
 async function refuseOtherOperators(): Promise<void> {
   const selector = 'app.kubernetes.io/name=holdfast-operator';
   const path = 'jsonpath={range .items[*]}{.metadata.namespace}{"\\n"}{end}';
@@ -66,7 +66,7 @@ async function refuseOtherOperators(): Promise<void> {
   }
 }
 
-/** What earlier runs left. */
+/** Deletes all test namespaces, including those of earlier runs. */
 export async function dropNamespaces(): Promise<void> {
   const path = 'jsonpath={.items[*].metadata.name}';
   const names = await kubectl(['get', 'namespaces', '-l', 'holdfast.dev/e2e', '-o', path]);

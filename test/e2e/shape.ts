@@ -1,9 +1,9 @@
-/** What a cluster must be like when its number of shards has changed. */
+/** Checks a cluster's shards and slots after resharding. */
 import { expect } from 'vitest';
 import type { Namespace } from './cluster.ts';
 import { eventually } from './shell.ts';
 
-/** So many shards of three members, which share all slots evenly, and no member of another one. */
+/** Waits until the cluster has exactly `count` shards of three members, with the slots divided evenly among them. */
 export async function expectShards(
   namespace: Namespace,
   cluster: string,
@@ -25,7 +25,7 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((a, b) => a + b, 0);
 }
 
-/** How many slots `0-5460` are. */
+/** Returns the number of slots in a range such as `0-5460`. */
 function sizeOf(range: string): number {
   const [first, last = first] = range.split('-').map(Number);
   return last - first + 1;

@@ -1,4 +1,7 @@
-/** Runs programs to their end. Nothing goes through a shell, so nothing needs quoting. */
+/**
+ * Helpers that run external programs and poll for conditions. Programs run without a shell, so arguments need no
+ * quoting.
+ */
 import { execFile } from 'node:child_process';
 
 export interface RunOptions {
@@ -7,7 +10,7 @@ export interface RunOptions {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** What the program printed; rejects with all of its output when it fails. */
+/** Runs a program and returns its stdout. If it fails, rejects with all of its output. */
 export function run(
   program: string,
   words: readonly string[],
@@ -34,19 +37,21 @@ export function run(
   });
 }
 
-/** kubectl, on the cluster that KUBECONFIG names. */
+/** Runs kubectl against the cluster that KUBECONFIG names. */
 export function kubectl(words: readonly string[], options: RunOptions = {}): Promise<string> {
   return run('kubectl', words, options);
 }
 
-/** Resolves after `ms`: for tests that watch time pass, never to wait for luck. */
+/**
+ * Resolves after `ms`. Use it only if elapsed time is part of the test; to wait for a state, use {@link eventually}.
+ */
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, ms);
   });
 }
 
-/** Asks again and again until `attempt` neither throws nor gives undefined; the last reason on time-out. */
+/** Retries `attempt` until it returns a value other than undefined. On timeout, throws with the last error. */
 export async function eventually<T>(
   what: string,
   timeoutMs: number,
@@ -64,7 +69,7 @@ export async function eventually<T>(
     }
     if (performance.now() - startedMs > timeoutMs) {
       const reason = why instanceof Error ? why.message : String(why);
-      throw new Error(`${what}: not within ${timeoutMs} ms: ${reason}`);
+      throw new Error(`${what}: timed out after ${timeoutMs} ms: ${reason}`);
     }
     await sleep(everyMs);
   }

@@ -1,2 +1,2 @@
-/** E2E_FULL=1: more shards, more replicas and more faults than every run has time for. */
+/** True if E2E_FULL=1, which selects the longer e2e run with more shards, replicas and faults. */
 export const IS_FULL = process.env['E2E_FULL'] === '1';

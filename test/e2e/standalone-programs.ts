@@ -1,17 +1,20 @@
 /**
- * Programs of test/wire that know no clusters, in a pod, with the URL of a plain cluster as people write it. They work
- * side by side until they are told to stop, and say then what was lost.
+ * Runs the test/wire applications that have no cluster support in a pod, each configured with only the URL of a
+ * standalone-mode cluster. They run concurrently until they are stopped, and then report any lost work.
  */
 import type { Verdict } from '../wire/program.ts';
 import type { ClientPod, RunningProgram } from './client-pod.ts';
 import { eventually } from './shell.ts';
 
-/** Of the primary: a node that is cut off, a pod deleted, and two with a rollout. */
+/**
+ * The number of primary changes: one for the network partition, one for the pod deletion and two for the rolling
+ * update.
+ */
 const CHANGES = 4;
 
 /**
- * Each with the workers that it needs, and how much it may lose: workers of some take a job out of its queue before
- * they have it, and one may be on its way with each change of primary.
+ * The applications, with their worker commands and the number of jobs that each may lose. Some workers remove a job
+ * from its queue as they fetch it, so each primary change can lose one job in flight.
  */
 const PROGRAMS = [
   { name: "Django's cache and sessions", line: 'python3 python/django_pages.py', mayLose: 0 },
@@ -31,11 +34,11 @@ const PROGRAMS = [
   { name: 'connect-redis', line: 'node javascript/sessions.ts', mayLose: 0 },
   { name: "Sidekiq's commands", line: 'node javascript/sidekiq_commands.ts', mayLose: CHANGES },
 ];
-/** Each has got on when it has done so many more. Workers of RQ start a process for each. */
+/** The number of further operations that counts as progress. It is small because RQ starts a process for each job. */
 const THINGS = 3;
 const LOOK_MS = 100;
 
-/** A program, and for how long it has printed nothing. */
+/** A running application and the length of its pauses in output. */
 interface Watched {
   readonly name: string;
   readonly mayLose: number;
@@ -55,7 +58,7 @@ export class PlainPrograms {
   readonly #watched: readonly Watched[];
   readonly #looks: NodeJS.Timeout;
 
-  /** @param url of the cluster; its certificate is checked by the pod's CA */
+  /** @param url the cluster's URL. Its certificate is verified with the CA that is mounted in the pod. */
   constructor(pod: ClientPod, url: string) {
     const start = (line: string, name: string): RunningProgram =>
       pod.start(line.replace('URL', url).split(' '), {
@@ -84,10 +87,10 @@ export class PlainPrograms {
     }
   }
 
-  /** Waits until each has got on; prints for how long they did nothing since the last time. */
+  /** Waits until every application has made progress, and prints each one's longest pause since the previous call. */
   async getOn(what: string): Promise<void> {
     const wanted = this.#watched.map(({ program }) => program.lines.length + THINGS);
-    await eventually(`programs get on: ${what}`, 120_000, async () => {
+    await eventually(`applications make progress: ${what}`, 120_000, async () => {
       const late = this.#watched.filter(({ program }, at) => program.lines.length < wanted[at]);
       if (late.length === 0) return true;
       throw new Error(late.map(({ name, program }) => `${name} ${program.failure}`).join(', '));

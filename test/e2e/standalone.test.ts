@@ -1,6 +1,7 @@
 /**
- * Clients that know no clusters, at the one name of a plain cluster, in a database of their own: whichever member they
- * reach, nothing that was acknowledged is lost, and no read goes backwards. Beside them programs as people run them.
+ * Injects faults into a standalone-mode cluster. Clients without cluster support connect through its Service, and real
+ * applications run beside them in another database. Whichever member a client reaches, no acknowledged write may be
+ * lost and no read may be stale.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { driver } from './choose-driver.ts';
@@ -28,7 +29,7 @@ beforeAll(async () => {
   );
   await namespace.ready('shop');
   await namespace.settled('shop');
-  // beside the replica: what happens to the primary's node happens to no client
+  // Run the clients on another node than the primary, so that faults on the primary's node do not affect them.
   const { node } = await primary();
   const other = (await cluster.nodes()).find(({ name }) => name !== node);
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: other?.name ?? '' });
@@ -59,7 +60,7 @@ async function expectNothingLost(what: string, fault: () => Promise<void>): Prom
     expect(violations.slice(0, 5)).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
   }
-  // a program that waits for an answer of a node that is cut off may do so until it is back
+  // An application that waits for a reply from a partitioned node may block until the link is restored.
   await cluster.heal();
   await programs.getOn(what);
 }
@@ -80,7 +81,7 @@ test('the primary pod is deleted with grace 0', async () => {
   });
 });
 
-test('more memory restarts every member', async () => {
+test('a memory increase restarts the data members', async () => {
   const resources = { limits: { memory: '640Mi' } };
   await expectNothingLost('plain, rollout', async () => {
     await namespace.apply(memoryCluster('shop', { ...SPEC, resources }));
@@ -92,7 +93,7 @@ test('more memory restarts every member', async () => {
   });
 });
 
-test('after all that the programs have lost nothing but what was cut off on its way to a worker', async () => {
+test('after all faults, the applications have lost only jobs that were in flight to a worker', async () => {
   const tooMuch: unknown[] = [];
   for (const { name, mayLose, done, lost, twice } of await programs.stop()) {
     console.log(

@@ -1,6 +1,7 @@
 /**
- * Who served as primary in which term, by the members' own logs: a term has one primary, or two members
- * could have acknowledged in it. Logs of deleted pods are gone, so they are read before and after faults.
+ * Reads the members' logs to find which member was primary in each Raft term. A term must have at most one primary;
+ * otherwise two members could have acknowledged writes in it. A deleted pod's log is lost, so read the logs before and
+ * after each fault.
  */
 import type { Namespace } from './cluster.ts';
 
@@ -13,7 +14,7 @@ interface LogLine {
 }
 
 export class Terms {
-  /** `shard/term` to the members that became its serving primary. */
+  /** Maps `shard/term` to the members that became the serving primary in that term. */
   readonly primaries = new Map<string, Set<string>>();
   readonly #namespace: Namespace;
 
@@ -21,7 +22,7 @@ export class Terms {
     this.#namespace = namespace;
   }
 
-  /** Reads the logs of the cluster's pods that are there now. */
+  /** Reads the logs of the cluster's current pods. */
   async read(cluster: string): Promise<void> {
     const selector = `holdfast.dev/cluster=${cluster}`;
     const names = await this.#namespace.kubectl('get', 'pods', '-l', selector, '-o', 'name');
@@ -29,12 +30,12 @@ export class Terms {
       try {
         this.#note(await this.#namespace.kubectl('logs', name));
       } catch {
-        // its node is off, or it is being made: another member's log has the next term
+        // The pod's node is off or the pod is still starting. Another member's log has the next term.
       }
     }
   }
 
-  /** Terms with more than one primary, in words. */
+  /** Describes each term that had more than one primary. */
   get shared(): string[] {
     return [...this.primaries]
       .filter(([, members]) => members.size > 1)

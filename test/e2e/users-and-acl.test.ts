@@ -1,4 +1,7 @@
-/** Users and ACLs: live, passwords from Secrets, two at a time, revoked everywhere at once. */
+/**
+ * Tests Users and ACLs on a running cluster: passwords from Secrets, password rotation, permission changes and
+ * revocation.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
@@ -27,7 +30,7 @@ afterAll(async () => {
   await namespace.drop();
 });
 
-/** Logs in at a member and runs a command; what the member said, errors too. */
+/** Logs in to the primary and runs a command. Returns the reply or the error. */
 async function ask(name: string, password: string, ...command: string[]): Promise<string> {
   const text = `
 import os, redis
@@ -42,7 +45,7 @@ except redis.RedisError as error:
   return (await pod.script(['python3', '-'], text, { NAME: name, WORD: password })).trim();
 }
 
-test('a user logs in with the password of its Secret; nobody else gets in', async () => {
+test('a user logs in with the password in its Secret, and other logins are refused', async () => {
   expect(await ask('app-user', FIRST, 'SET', 'k', 'v')).toMatch(/OK|True/);
   expect(await ask('app-user', FIRST, 'GET', 'k')).toBe('v');
   expect(await ask('app-user', 'wrong-password-0123456789', 'GET', 'k')).toMatch(
@@ -54,7 +57,7 @@ test('a user logs in with the password of its Secret; nobody else gets in', asyn
   );
 });
 
-test('status tells who is in force and that default is off', async () => {
+test('the status lists the active users and reports that the default user is off', async () => {
   const found = await namespace.get('acl', 'my-app-acl');
   expect(found.status).toMatchObject({
     phase: 'active',
@@ -67,7 +70,7 @@ test('status tells who is in force and that default is off', async () => {
   expect(userStatus).toMatchObject({ phase: 'active', passwordCount: 1, aclNames: ['my-app-acl'] });
 });
 
-test('a second password works beside the first, then the first can go', async () => {
+test('a second password works alongside the first, which can then be removed', async () => {
   await namespace.apply(
     secret('second', { password: SECOND }),
     user('app-user', 'on ~* +@all', ['first', 'second']),
@@ -83,7 +86,7 @@ test('a second password works beside the first, then the first can go', async ()
   expect(await ask('app-user', SECOND, 'GET', 'k')).toBe('v');
 });
 
-test('what a user may do changes live', async () => {
+test('a permission change applies to the running cluster', async () => {
   await namespace.apply(user('app-user', 'on ~app:* +@read', ['second']));
   await eventually('writes are refused', 60_000, async () =>
     (await ask('app-user', SECOND, 'SET', 'app:1', 'v')).includes('permission') ? true : undefined,
@@ -112,7 +115,7 @@ test('a deleted user is revoked and its connections are closed', async () => {
   });
 });
 
-test('without its ACL a cluster keeps the users applied last, and says so', async () => {
+test('if its ACL is deleted, a cluster keeps the last applied users and reports ACLNotFound', async () => {
   await namespace.apply(user('app-user', 'on ~* +@all', ['second']));
   await eventually('the user is back', 60_000, async () =>
     (await ask('app-user', SECOND, 'GET', 'k')) === 'v' ? true : undefined,
@@ -126,7 +129,7 @@ test('without its ACL a cluster keeps the users applied last, and says so', asyn
   );
 });
 
-/** Holds one connection without ever logging in again, and says when the server closed it. */
+/** A Python program that holds one authenticated connection open and prints when the server closes it. */
 const HOLD = `
 import os, socket, ssl, sys
 context = ssl.create_default_context(cafile="/ca/ca.crt")

@@ -1,6 +1,6 @@
 /**
- * The volume of a member is lost: claim and pod are deleted under load. It comes back as a new member, without a
- * person; afterwards every acknowledged key is there, also when only the new members are left to tell.
+ * Deletes a member's volume claim and pod under load. The member must rejoin with a new `memberId` without manual
+ * action. Every acknowledged key must survive, even after both data members have been replaced.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ClientPod } from './client-pod.ts';
@@ -16,7 +16,7 @@ let pod: ClientPod;
 beforeAll(async () => {
   const nodes = await cluster.nodes();
   namespace = await Namespace.create('e2e-volume-loss');
-  // encrypted at rest, so that a new disk needs the key as well
+  // Enable encryption at rest, so that a replacement disk also needs the key.
   const key = `first ${'7e'.repeat(32)}`;
   const storage = { encryption: { secretName: 'disk-key' } };
   await namespace.apply(
@@ -47,7 +47,7 @@ async function seats(): Promise<{ readonly primary: Seat; readonly replica: Seat
   return { primary: seat((name) => name === primary), replica: seat((name) => name !== primary) };
 }
 
-/** As when a machine takes its disk with it. */
+/** Deletes the member's claim, which simulates losing a machine with its disk. */
 function deleteClaim(name: string): Promise<string> {
   return namespace.kubectl('delete', 'pvc', `${name}-1`, '--wait=false');
 }
@@ -59,7 +59,7 @@ function corruptLog(name: string): Promise<string> {
   return namespace.kubectl('exec', `${name}-0`, '--', 'sh', '-c', script);
 }
 
-/** Harms the member's data and deletes its pod; resolves when the member votes again. */
+/** Damages the member's data and deletes its pod. Resolves when the member is a voter again. */
 async function lose({ name, memberId }: Seat, harm = deleteClaim): Promise<void> {
   const startedMs = performance.now();
   await harm(name);

@@ -1,6 +1,7 @@
 /**
- * A zone loses power during each change of a cluster's shape, image or volumes: the change waits for what it needs, or
- * goes on without it, and is complete when the zone is back. Nothing acknowledged is lost.
+ * Powers off a zone during each change to a cluster's shard count, replica count, image or volumes. The change either
+ * waits for the zone or proceeds without it, and must complete once the zone returns. No acknowledged write may be
+ * lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Change } from './change.ts';
@@ -26,7 +27,8 @@ beforeAll(async () => {
   await namespace.settled('shop');
   clientNode = await nodeOf('shop-0001-l01');
   const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca', node: clientNode });
-  // Fifteen members leave clients little of a small machine, and Python reads all system CAs at each connection.
+  // Reduce the clients' CPU use. Fifteen members nearly saturate a small machine, and by default Python reads all
+  // system CAs for each connection.
   const sparing = IS_FULL ? { PACE_MS: '100', SSL_CERT_FILE: '/ca/ca.crt' } : {};
   load = { namespace, pod, settings: { HOST: 'shop', ...sparing } };
 });
@@ -40,7 +42,7 @@ async function nodeOf(member: string): Promise<string> {
   return String(spec?.['nodeName']);
 }
 
-/** The zone of the first shard's primary, or the other one where clients are not. */
+/** Returns the node to power off: that of the first shard's primary, or another one if the clients run there. */
 async function victim(): Promise<string> {
   const { status } = await namespace.cluster('shop');
   const node = await nodeOf(status.shards[0].primary ?? '');
@@ -71,7 +73,7 @@ async function slots(): Promise<string> {
   return status.shards.flatMap((shard) => shard.slots).join();
 }
 
-/** Resolves when the cluster has the shape, having lost a zone on the way. */
+/** Applies the spec change, powers off a zone while it is in progress, and waits for it to complete. */
 async function reshape(spec: Step[1]): Promise<void> {
   const node = await victim();
   const before = await slots();
@@ -100,12 +102,12 @@ test.for(SHAPES)('a zone loses power during a change: %s', async ([what, spec]) 
   await expectNothingLost(what, () => reshape(spec));
 });
 
-test('a zone loses power during a change of image, and volumes are to grow meanwhile', async () => {
+test('a zone loses power during an image change, and a volume expansion is requested meanwhile', async () => {
   const image = imageByAnotherName();
   await expectNothingLost('image and volumes', async () => {
     const node = await victim();
     await (await Change.begin(namespace, 'shop', { image })).seen();
-    // Volumes may grow faster than a node is stopped, so they are asked for when it is off.
+    // An expansion may finish before a node can be stopped, so request it while the node is off.
     const grow = () => Change.begin(namespace, 'shop', { storage: { size: '3Gi' } });
     const { effective } = await (await withoutPower(node, grow)).inForce();
     expect(effective?.image).toBe(image);
