@@ -4,21 +4,21 @@ import { withConstantFunctions } from './constant-functions.ts';
 
 test.for([
   [
-    'a function is called before it stands',
+    'a function is called before its declaration',
     'const n = twice(2); function twice(n) { return 2 * n; } n;',
     4,
   ],
   [
-    'it has its name, and calls itself',
+    'a function keeps its name and can recurse',
     'function f(n) { return n ? f(n - 1) : f.name; } f(3);',
     'f',
   ],
   [
-    'generators and what is asynchronous, behind wide characters',
+    'generators and async functions, after non-ASCII characters',
     `const wide = '→ 😀'; function* g() { yield wide; } async function a() {} [...g(), typeof a().then].join();`,
     '→ 😀,function',
   ],
-  ['other variables change', 'var One = class { n = 1; }; var n = 1; n += new One().n;', 2],
+  ['other variables stay mutable', 'var One = class { n = 1; }; var n = 1; n += new One().n;', 2],
 ] as const)('the transform preserves behavior: %s', ([, code, expected]) => {
   expect(runInNewContext(code)).toBe(expected);
   expect(runInNewContext(withConstantFunctions('one.js', code))).toBe(expected);

@@ -9,21 +9,21 @@ function resultOf(code: string): unknown {
 
 test.for([
   [
-    'a class and its base have fields of one name',
+    'a class and its base have fields with the same name',
     `class Base { #n: number; constructor() { this.#n = 1; } get low() { return this.#n; } }
      class Top extends Base { #n = 20; get sum() { return this.#n + this.low; } }
      new Top().sum`,
     21,
   ],
   [
-    'a class within another has its own fields and those around it',
+    'a nested class uses its own fields and those of the outer class',
     `class Outer { #a = 1; #b = 2; inner() {
        return new (class { #a = 30; sum(outer: Outer) { return this.#a + outer.#b; } })().sum(this) + this.#a; } }
      new Outer().inner()`,
     33,
   ],
   [
-    'methods, accessors and what is static, behind wide characters',
+    'methods, accessors and static members, after non-ASCII characters',
     `// → 😀
      class One { static #n = 2; get #twice() { return One.#n * 2; } #add(n: number) { return this.#twice + n; }
        run() { return '#add ' + this.#add(1); } }
@@ -31,7 +31,7 @@ test.for([
     '#add 5',
   ],
   [
-    'a field that nobody sets, and the question for one',
+    'an unassigned field, and the in operator',
     `class One { #later: number | undefined; #is = true; run() { return [this.#later, #is in this, #is in {}].join(); } }
      new One().run()`,
     ',true,false',

@@ -243,12 +243,12 @@ function logPulse(log: Logger, news: PulseNews): void {
     case 'refused':
     case 'certificates':
     case 'left out':
-      log.warn(news, 'pulse');
+      log.warn(news, 'heartbeat thread event');
       return;
     case 'up':
     case 'down':
     case 'listening':
-      log.info(news, 'pulse');
+      log.info(news, 'heartbeat thread event');
       return;
     default:
       unreachable(news);
