@@ -23,7 +23,7 @@ async function makeNamespace(name: string): Promise<Namespace> {
 async function stalled(namespace: Namespace, name: string, reason: string): Promise<string> {
   const condition = { type: 'Stalled', status: 'True', reason };
   const tookMs = await namespace.waitFor('memorycluster', name, condition);
-  console.log(`e2e: ${reason} was told after ${tookMs} ms`);
+  console.log(`e2e: ${reason} was reported after ${tookMs} ms`);
   const { status } = await namespace.cluster(name);
   return status.conditions.find(({ type }) => type === 'Stalled')?.message ?? '';
 }
@@ -111,13 +111,13 @@ describe.concurrent('Kubernetes errors are reported and do not block unrelated w
     await namespace.settled('going');
     const before = await primary(namespace);
     await namespace.kubectl('annotate', 'memorycluster', 'going', 'holdfast.dev/failover=0001@1');
-    await eventually('the role is at the other member', 120_000, async () => {
+    await eventually('the other member is the primary', 120_000, async () => {
       return ['', before].includes(await primary(namespace)) ? undefined : true;
     });
     // The condition clears once the causes are fixed.
     await namespace.kubectl('delete', 'resourcequota', 'full');
     await namespace.apply(memoryCluster('going', { numShards: 1, storage: { size: '2Gi' } }));
-    await eventually('nothing is in the way', 120_000, async () => {
+    await eventually('the Stalled condition clears', 120_000, async () => {
       const { status } = await namespace.cluster('going');
       return status.conditions.some(({ type }) => type === 'Stalled') ? undefined : true;
     });

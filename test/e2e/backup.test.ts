@@ -150,7 +150,7 @@ test('a backup under load does not disturb clients and contains all previously a
 
 test('the backup is verified and its Jobs are deleted', async () => {
   await namespace.waitFor('snapshot', 'under-load', { type: 'Verified', status: 'True' });
-  await eventually('couriers are cleared away', 30_000, async () => {
+  await eventually('the backup Jobs are deleted', 30_000, async () => {
     const left = await namespace.list('jobs');
     if (left.length === 0) return true;
     throw new Error(left.map(({ metadata }) => metadata.name).join(', '));

@@ -26,10 +26,14 @@ test.each([
     memoryCluster('a', { numShards: 400, numReplicasPerShard: 5 }),
     /numShards × \(numReplicasPerShard \+ 1\) must be at most 500/,
   ],
-  ['a name too long', memoryCluster('a'.repeat(41), { numShards: 1 }), /1 to 40 lower-case/],
+  [
+    'a name that is too long',
+    memoryCluster('a'.repeat(41), { numShards: 1 }),
+    /1 to 40 lower-case/,
+  ],
   ['a name with two hyphens', memoryCluster('a--b', { numShards: 1 }), /single hyphens/],
   [
-    'users over plain text',
+    'an ACL without TLS',
     memoryCluster('a', { tlsEnabled: false, aclName: 'my-acl' }),
     /aclName must be open-access if TLS is disabled/,
   ],

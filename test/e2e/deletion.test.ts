@@ -72,7 +72,7 @@ test('Retain keeps the claims and the client CA, and a new cluster forms only af
   expect(left.map(({ metadata }) => metadata.uid)).toEqual(
     claims.map(({ metadata }) => metadata.uid),
   );
-  await eventually('of the Secrets only the CA that clients know is left', 60_000, async () => {
+  await eventually('only the client CA Secret is left', 60_000, async () => {
     const secrets = await namespace.list('secrets', 'holdfast.dev/cluster=kept');
     const names = secrets.map(({ metadata }) => metadata.name);
     if (names.length === 1 && names[0] === 'kept-client-ca') return true;

@@ -63,9 +63,7 @@ test('a member whose node is gone gets a new volume on another one', async () =>
       // Kubernetes would delete the pod itself a minute later.
       await namespace.kubectl('delete', 'pod', `${primary}-0`, '--force', '--wait=false');
       await isReplaced(primary, lost?.memberId);
-      console.log(
-        `e2e: whole again ${Math.round(performance.now() - startedMs)} ms after the loss`,
-      );
+      console.log(`e2e: recovered ${Math.round(performance.now() - startedMs)} ms after the loss`);
     });
     for (const { violations, acknowledged } of verdicts) {
       expect(violations.slice(0, 5)).toEqual([]);
@@ -86,7 +84,7 @@ test('a cluster that is created right after a zone becomes available requires zo
   const node = await nodeOf('shop-0001-l01');
   const spreadOf = async (name: string): Promise<string> => {
     await namespace.apply(memoryCluster(name, { suspend: true }));
-    return eventually(`${name} is seen`, 60_000, async () => {
+    return eventually(`${name} is observed`, 60_000, async () => {
       const { status } = await namespace.cluster(name);
       return status.effective?.zoneSpread;
     });

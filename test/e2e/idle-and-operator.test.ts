@@ -74,7 +74,7 @@ async function someoneLeads(): Promise<void> {
 
 test('an idle operator writes nothing except Leases', async () => {
   // Follow-up changes (Events, endpoints) have finished when two consecutive polls match.
-  await eventually('the namespace is at rest', 120_000, async () => {
+  await eventually('the namespace stops changing', 120_000, async () => {
     const before = await versions();
     await sleep(5000);
     const after = await versions();

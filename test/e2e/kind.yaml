@@ -1,4 +1,4 @@
-# Three workers, each a zone of its own.
+# The kind cluster of the e2e tests: three workers, each in its own zone.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:

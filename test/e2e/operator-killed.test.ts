@@ -85,12 +85,16 @@ describe.runIf(IS_FULL)('killing the operator', () => {
   async function reshard(numShards: number): Promise<void> {
     const change = await Change.begin(namespace, 'shop', { numShards });
     for (const most = Math.min(KILLS, kills + KILLS / 2); kills < most; kills++) {
-      const pod = await eventually('one leads', 90_000, async () => (await holder()) || undefined);
+      const pod = await eventually(
+        'an operator leads',
+        90_000,
+        async () => (await holder()) || undefined,
+      );
       await sleep(random.below(MOST_LIFE_MS));
       if (await change.isInForce()) break;
       const [{ status }] = await Promise.all([namespace.cluster('shop'), kill(pod)]);
       const doing = status.conditions.find(({ type }) => type === 'Reconciling');
-      console.log(`e2e: kill ${kills + 1}: ${doing?.message ?? 'nothing is told yet'}`);
+      console.log(`e2e: kill ${kills + 1}: ${doing?.message ?? 'no Reconciling condition yet'}`);
     }
     await change.inForce();
     await expectShards(namespace, 'shop', numShards);

@@ -138,7 +138,7 @@ test('operations: recover a shard that lost its majority from the surviving memb
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
     // Delete both at once. Otherwise the first member is replaced before the second is lost.
     await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
-    const entry = await eventually('the message has the order', 120_000, async () => {
+    const entry = await eventually('the message has the recovery command', 120_000, async () => {
       const message = await terminal.paste(read);
       return /unsafe-recover=0001\/shop-0001-001:(\d+)@1/.exec(message)?.[1];
     });

@@ -49,7 +49,7 @@ afterAll(() => namespace.drop());
 
 /** Waits for `ROUNDS` rounds with a primary other than `lost`, and returns that primary. */
 function everybodyGetsOn(program: RunningProgram, lost = ''): Promise<string> {
-  return eventually('everybody gets on', 120_000, async () => {
+  return eventually('all clients make progress', 120_000, async () => {
     const primaries = program.lines
       .map((line) => (JSON.parse(line) as Round).primary)
       .filter((primary) => primary !== undefined && primary !== lost);

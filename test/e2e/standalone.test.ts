@@ -36,7 +36,7 @@ beforeAll(async () => {
   const settings = { HOST: 'shop', REDIS_USER: 'app-user', PASSWORD };
   load = { namespace, pod, settings, plain: true };
   programs = new PlainPrograms(pod, `rediss://app-user:${PASSWORD}@shop:6379/4`);
-  await programs.getOn('at first');
+  await programs.getOn('startup');
 });
 
 afterEach(async () => {
@@ -67,7 +67,7 @@ async function expectNothingLost(what: string, fault: () => Promise<void>): Prom
 
 test("the primary's node is cut off from the other two", async () => {
   const { node } = await primary();
-  await expectNothingLost('plain, node cut off', async () => {
+  await expectNothingLost('standalone, node cut off', async () => {
     for (const { name } of await cluster.nodes()) {
       if (name !== node) await cluster.cutLink(node, name);
     }
@@ -76,14 +76,14 @@ test("the primary's node is cut off from the other two", async () => {
 
 test('the primary pod is deleted with grace 0', async () => {
   const { pod } = await primary();
-  await expectNothingLost('plain, pod deleted', async () => {
+  await expectNothingLost('standalone, pod deleted', async () => {
     await namespace.kubectl('delete', 'pod', pod, '--grace-period=0', '--force', '--wait=false');
   });
 });
 
 test('a memory increase restarts the data members', async () => {
   const resources = { limits: { memory: '640Mi' } };
-  await expectNothingLost('plain, rollout', async () => {
+  await expectNothingLost('standalone, rollout', async () => {
     await namespace.apply(memoryCluster('shop', { ...SPEC, resources }));
     await eventually('the data members are restarted', 240_000, async () => {
       const { status } = await namespace.cluster('shop');

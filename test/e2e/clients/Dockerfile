@@ -1,5 +1,5 @@
-# The clients that users bring: redis-cli, redis-py, ioredis and node-redis. With programs that keep a ledger of what was
-# acknowledged, and those of test/wire that know no clusters.
+# The client image of the e2e tests: redis-cli, redis-py, ioredis and node-redis, the programs that record acknowledged
+# writes, and the applications from test/wire that have no cluster support.
 FROM node:24-bookworm-slim
 RUN apt-get update -qq \
  && apt-get install -y -qq --no-install-recommends python3 python3-pip redis-tools \

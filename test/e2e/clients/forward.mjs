@@ -1,5 +1,5 @@
-// Stands for `kubectl port-forward` inside of a pod: for each argument PORT=HOST:PORT it listens on a port and passes
-// connections on. Ends with its input.
+// Imitates `kubectl port-forward` inside a pod. For each argument PORT=HOST:PORT, it listens on the first port and
+// forwards connections to HOST:PORT. Exits when stdin ends.
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';

@@ -1,5 +1,5 @@
-// Connects once to every member that the cluster knows, at the address that clients are told, and prints one JSON
-// line for each: its name, and PONG or why not.
+// Connects once to every member at its advertised address, and prints one JSON line for each: the member's name, and
+// PONG or the error.
 import { client, encrypted, topology } from './member.mjs';
 
 const { redis, shards } = await topology();

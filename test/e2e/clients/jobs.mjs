@@ -1,6 +1,7 @@
-// Pipelines, blocked clients and subscribers with ioredis, until a line comes on stdin. For each of some hash tags jobs
-// are added in pipelines, a worker waits for them with BLMOVE, and numbers are published to a subscriber. Prints a line
-// when all have got on, and at the end one for each tag, which ../jobs.ts judges. Settings as in ledger.mjs.
+// Runs pipelines, blocking commands and subscribers with ioredis until a line arrives on stdin. For each of several
+// hash tags, it adds jobs in pipelines, takes them with BLMOVE, and publishes numbers to a subscriber. It prints one
+// line when all have made progress, and finally one line for each tag, which ../jobs.ts evaluates. The settings are
+// those of ledger.mjs.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -8,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 
 const { HOST, PORT = '6379', REDIS_USER, PASSWORD, CA = '/ca/ca.crt', PREFIX } = process.env;
-/** In slots far from each other, so that some move whatever the change. */
+/** Hash tags whose slots are far apart, so that any resharding migrates some of them. */
 const TAGS = ['a', 'b', 'c', 'd'];
 const PACE_MS = 100;
 const SILENT_MS = 3000;
@@ -76,7 +77,7 @@ class Lane {
     await pause(PACE_MS);
   }
 
-  /** One subscription at the slot's primary, until that falls silent. */
+  /** Subscribes on the slot's primary until messages stop arriving. */
   async #listen() {
     const slot = await client.cluster('KEYSLOT', this.key);
     const [host, port] = client.slots[slot][0].split(':');
@@ -96,7 +97,7 @@ class Lane {
     }
   }
 
-  /** Whether one more job is added, one taken and a message heard within a minute. */
+  /** Returns whether a job is added, a job is taken and a message is received within a minute. */
   async getsOn() {
     const { added, taken, subscriptions } = this.seen;
     const counts = () => [added.length, taken.length, subscriptions.flat().length];

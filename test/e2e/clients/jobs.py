@@ -1,4 +1,4 @@
-"""The same as jobs.mjs with redis-py."""
+"""Runs pipelines, blocking commands and subscribers with redis-py. See jobs.mjs for the workload and output."""
 
 import itertools
 import json
@@ -68,7 +68,7 @@ class Lane:
         time.sleep(PACE)
 
     def listen(self, _):
-        """One subscription at the slot's primary, until that ends it or falls silent."""
+        """Subscribes on the slot's primary until it ends the subscription or messages stop arriving."""
         node = client.get_node_from_key(self.key)
         heard = []
         self.seen["subscriptions"].append(heard)

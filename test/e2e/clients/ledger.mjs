@@ -1,9 +1,9 @@
-// Writes keys and reads them back with ioredis until it is told to stop (a line on stdin); prints one JSON line for
-// each write and read, then reads every acknowledged key once more. Settings come from the environment.
+// Writes keys and reads them back with ioredis until a line arrives on stdin. Prints one JSON line for each write and
+// read, and finally reads every acknowledged key again. Settings come from environment variables.
 //
-// Each worker has a hash tag of its own, so that it speaks to one shard. A key whose write had an unknown outcome
-// is not written again: what is in the air may still take effect. With PLAIN=1 it is a client that knows no clusters, on a
-// database of its own.
+// Each worker has its own hash tag, so it uses one shard. A key is not written again after a write with an unknown
+// outcome, because that write may still take effect. PLAIN=1 selects a client without cluster support, which uses its
+// own database.
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { Cluster, Redis } from 'ioredis';
@@ -17,7 +17,7 @@ const connection = {
   username: REDIS_USER,
   password: PASSWORD,
   connectTimeout: 2000,
-  // else a client on its way to a node that is cut off waits until the node is back
+  // Otherwise a client that connects to a partitioned node waits until the node returns.
   socketTimeout: 2 * TIMEOUT_MS,
   maxRetriesPerRequest: 0,
   enableOfflineQueue: true,
@@ -47,7 +47,7 @@ const now = () => performance.now();
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const say = (line, written) => process.stdout.write(`${JSON.stringify(line)}\n`, written);
 
-/** The answer, or an error when there is none in time; the command itself may still be on its way. */
+/** Returns the reply, or rejects on timeout. The command may still take effect after a timeout. */
 function within(promise) {
   let timer;
   const late = new Promise((_, reject) => {
@@ -74,7 +74,7 @@ async function write(key, value) {
 async function read(key, final = false) {
   const startMs = now();
   try {
-    // a GET may go to a replica while ioredis knows no primary; GETEX counts as a write
+    // ioredis may send GET to a replica while it knows no primary. It routes GETEX as a write.
     const value = await within(client.getex(key));
     say({ op: 'read', key, value: Number(value ?? 0), startMs, endMs: now(), final });
     return true;
@@ -125,5 +125,5 @@ for (let attempt = 0; attempt < 300 && missing.size > 0; attempt++) {
   if (missing.size > 0) await pause(200);
 }
 client.disconnect();
-// A reader that is slow has the pipe full: what is still to be written is gone with the process.
+// Flush before exiting. If a slow reader has let the pipe fill, buffered output would be lost.
 say({ op: 'end', unread: missing.size }, () => process.exit(0));

@@ -1,6 +1,6 @@
-"""The same as ledger.mjs with redis-py: one client and one thread for each worker.
+"""Writes keys and reads them back with redis-py, as ledger.mjs does. Each worker has its own client and thread.
 
-With PLAIN=1 a client that knows no clusters, on a database of its own."""
+PLAIN=1 selects a client without cluster support, which uses its own database."""
 
 import json
 import os

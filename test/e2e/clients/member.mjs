@@ -1,11 +1,11 @@
-// Connections to single members, and what the cluster says of them. Settings come from the environment, as in
-// ledger.mjs.
+// Helpers that connect to individual members and read the cluster topology. Settings come from environment variables,
+// as in ledger.mjs.
 import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 
 const { HOST, PORT = '6379', REDIS_USER, PASSWORD, CA = '/ca/ca.crt' } = process.env;
 
-/** A connection that says nothing for so long is made anew. */
+/** A connection that is silent for this long is reopened. */
 export const SILENT_MS = 1000;
 export const encrypted = CA !== '';
 
@@ -28,7 +28,7 @@ export function client(host, port) {
 const named = (flat) =>
   Object.fromEntries(flat.flatMap((name, at) => (at % 2 ? [] : [[name, flat[at + 1]]])));
 
-/** CLUSTER SHARDS as objects, and the connection that was asked. */
+/** Returns the CLUSTER SHARDS reply as objects, and the connection that was used. */
 export async function topology() {
   const redis = client(HOST, Number(PORT));
   await new Promise((resolve) => redis.once('ready', resolve));

@@ -1,5 +1,4 @@
-// Prints one JSON line for each member that the cluster knows: its name, its role, and the address at which clients
-// are told to find it.
+// Prints one JSON line for each member in the cluster topology: its name, role and advertised address.
 import { lookup } from 'node:dns/promises';
 import { topology } from './member.mjs';
 

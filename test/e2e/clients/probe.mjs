@@ -1,12 +1,12 @@
-// How long no member of a shard acknowledges a write, apart from how long a client needs to notice: every member of
-// every shard is asked all the time over a connection of its own, until a line comes on stdin. Then one JSON line for
-// each shard. Settings come from the environment, as in ledger.mjs.
+// Measures how long each shard acknowledges no write, excluding the time that a client library needs to find the new
+// primary. It writes continuously to every member over a separate connection until a line arrives on stdin, then
+// prints one JSON line for each shard. Settings come from environment variables, as in ledger.mjs.
 import { createInterface } from 'node:readline';
 import { client, encrypted, SILENT_MS, topology } from './member.mjs';
 
 const ASK_MS = 20;
 
-/** A key of each shard, as the cluster tells its slots. */
+/** Finds one key for each shard, from the slot ranges that the cluster reports. */
 async function keys(shards, redis) {
   const tags = new Map();
   for (let tag = 0; tags.size < shards.length; tag++) {
@@ -44,7 +44,7 @@ async function ask(probe, member) {
     probe.longestMs = Math.max(probe.longestMs, nowMs - probe.lastMs);
     probe.lastMs = nowMs;
   } catch {
-    // a replica says MOVED
+    // A replica replies with MOVED.
   }
   member.askedMs = 0;
 }
@@ -58,6 +58,6 @@ createInterface({ input: process.stdin }).once('line', () => {
   const lines = probes.map(
     ({ longestMs }) => `${JSON.stringify({ refusedMs: Math.round(longestMs) })}\n`,
   );
-  // the process ends when they are written, as in ledger.mjs
+  // Exit only after the output is flushed, as in ledger.mjs.
   process.stdout.write(lines.join(''), () => process.exit(0));
 });

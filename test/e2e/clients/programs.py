@@ -1,9 +1,9 @@
 """
-What programs do with redis-py, side by side until a line comes: workers share a queue, others a stream, subscribers
-hear the news, and a reader keeps what it has read until it is told that it is outdated.
+Runs typical redis-py workloads concurrently until a line arrives on stdin: a job queue, a stream with consumer groups,
+Pub/Sub, and a client-side cache with server-assisted invalidation.
 
-Prints a line whenever everybody has got on since the last one, and at the end what it saw: what must not be is in
-lists. The library repeats nothing, since what failed may have been done.
+Prints a line each time every client has made progress, and finally a result that lists any violations. The library's
+retries are disabled, because a failed command may still have taken effect.
 """
 
 import itertools
@@ -37,7 +37,7 @@ FAILURES = (RedisError, RedisClusterException)
 PACE = 0.05
 
 cluster = RedisCluster(host=os.environ["HOST"], port=int(os.environ.get("PORT", "6379")), **SETTINGS)
-# First producers end, then consumers, as soon as nothing has come for a moment.
+# Producers stop first. Consumers stop once they have received nothing for a short time.
 ending = threading.Event()
 produced = threading.Event()
 
@@ -47,7 +47,7 @@ def connect(node, **more):
 
 
 def tried(ask):
-    """The reply; None after a failure."""
+    """Returns the reply, or None if the request failed."""
     try:
         return ask()
     except FAILURES:
@@ -72,7 +72,7 @@ def say(line):
 
 
 class Rounds:
-    """A round is over when everybody has got on."""
+    """Prints a line after each round, in which every client has made progress."""
 
     def __init__(self):
         self.lock = threading.Lock()
@@ -131,7 +131,7 @@ class Queue:
 
 
 class News:
-    """A publisher at each primary, a subscriber at each member."""
+    """Runs a publisher on each primary and a subscriber on each member."""
 
     CHANNEL = "news"
 
@@ -139,7 +139,7 @@ class News:
         publishers, subscribers = cluster.get_primaries(), cluster.get_nodes()
         self.sent = defaultdict(list)
         self.heard = defaultdict(list)
-        # publishers and subscribers whose connection broke: they may have missed something
+        # Publishers and subscribers whose connection broke, and which may therefore have missed messages.
         self.broken = set()
         self.pairs = [(publisher.name, subscriber.name) for publisher in publishers for subscriber in subscribers]
         self.producers = [lambda node=node: self.publish(node) for node in publishers]
@@ -166,7 +166,7 @@ class News:
             try:
                 message = news.get_message(timeout=1)
             except FAILURES:
-                # the library subscribes again as soon as it can connect
+                # The library resubscribes as soon as it reconnects.
                 self.broken.add(("subscriber", node.name))
                 time.sleep(PACE)
                 continue
@@ -191,7 +191,7 @@ class News:
 
 
 class Orders:
-    """Two groups read a stream. Now and then a worker dies with entries in hand, and others take them over."""
+    """Two groups read a stream. Workers periodically die with unacknowledged entries, which others claim."""
 
     KEY = "{shop}orders"
     GROUPS = ["billing", "mail"]
@@ -200,7 +200,7 @@ class Orders:
     def __init__(self):
         self.added = []
         self.taken_over = 0
-        # by group: when the reply came that an entry is acknowledged
+        # For each group, the time at which each entry's XACK reply arrived.
         self.done = {group: {} for group in self.GROUPS}
         self.again = []
         for group in self.GROUPS:
@@ -224,7 +224,7 @@ class Orders:
             consumer = f"{name}{turn // 5}"
             entries = self.take(group, consumer) + self.take_over(group, consumer)
             if turn % 5 == 4:
-                continue  # dies; its successor has another name
+                continue  # The worker dies. Its successor has another name.
             for entry in entries:
                 while tried(lambda: cluster.xack(self.KEY, group, entry)) is None:
                     pass
@@ -259,16 +259,16 @@ class Orders:
 
 
 class Prices:
-    """A reader remembers a value until the member says that it is outdated."""
+    """A reader caches a value until the member invalidates it."""
 
     KEY = "{shop}price"
 
     def __init__(self):
-        # the numbers that were written, and when the reply came
+        # The numbers that were written, and the time at which each write was acknowledged.
         self.written = []
         self.times = []
         self.remembered = 0
-        # for how long after that an older one was shown at most
+        # The longest time for which an older number was returned after an acknowledgment.
         self.behind = 0
         self.client = None
         self.values = {}
@@ -305,13 +305,13 @@ class Prices:
                 self.values[self.KEY] = self.client.get(self.KEY)
             return self.values[self.KEY]
         except FAILURES:
-            # nobody says any more what is outdated
+            # Invalidation messages can no longer arrive.
             self.client = None
             self.values.clear()
             raise
 
     def track(self):
-        """One connection is told what is outdated of all that the other one reads."""
+        """One connection receives the invalidations for the keys that the other one reads."""
         node = cluster.get_node_from_key(self.KEY)
         self.news = connect(node, protocol=2).pubsub()
         self.news.execute_command("CLIENT", "ID")
