@@ -1,10 +1,11 @@
 /**
- * What a member is to its clients, and how that changes: it begins to serve when Raft has made it the leader and all
- * is applied, steps down when it leads no more, and hands over when it is told to or had better not lead.
+ * Manages a member's serving state (replica, pending, primary). The member becomes the primary when it is the Raft
+ * leader and has applied all entries. It steps down when it loses leadership, and starts a switchover on request or if
+ * it is unfit to lead.
  *
  * Invariants:
- * - the keyspace records effects only while this member is the serving primary of its term;
- * - after a step-down the keyspace is what the log holds, or is being read anew (W6).
+ * - The keyspace records effects only while this member is the serving primary of its term.
+ * - After a step-down, the keyspace matches the log or is being rebuilt (W6).
  */
 import { invariant } from '#base/invariant.ts';
 import type { ClientsState } from './clients/clients-state.ts';
@@ -26,11 +27,11 @@ interface RoleMember
 
 export class Role {
   state: ServingState = 'replica';
-  /** The keyspace is to be, or is being, rebuilt because {@link reload} was asked to: no reply leaves. */
+  /** A {@link reload} is requested or in progress, so no reply is sent. */
   reloading = false;
   /** The keyspace has changes that are in no batch and could not be undone; a rebuild ends this. */
   keyspaceIsInvalid = false;
-  /** Terms in which another member was seen to lead, or this one led. */
+  /** The number of leader changes that this member has observed, including its own elections. */
   leaderChanges = 0;
   readonly #member: RoleMember;
   readonly #options: MemberOptions;
@@ -39,7 +40,7 @@ export class Role {
   readonly #handOver: HandOver;
   #primaryTerm = 0;
   #lastLeader = '';
-  /** Monotonic time since which no leader is known; meaningless while `#lastLeader` is one. */
+  /** The monotonic time since which no leader is known. Valid only while `#lastLeader` is ''. */
   #leaderlessSinceMs: number;
   #lastTerm = 0;
 
@@ -57,17 +58,17 @@ export class Role {
     this.#leaderlessSinceMs = ports.clock.monotonicMs();
   }
 
-  /** For how long no leader is known: 0 when Raft has lost it since the last {@link update}. */
+  /** Returns how long no leader has been known; 0 if the leader was lost after the last {@link update}. */
   leaderlessMs(nowMs: number): number {
     return this.#lastLeader === '' ? nowMs - this.#leaderlessSinceMs : 0;
   }
 
-  /** Commands are parked because a hand-over or a reload is under way. */
+  /** Commands are parked because a switchover or a reload is in progress. */
   get parking(): boolean {
     return this.#handOver.active || this.reloading;
   }
 
-  /** Looks at what Raft has made of this member, and at what was asked of it. */
+  /** Updates the serving state from Raft's role and from a requested reload. */
   update(): void {
     if (this.reloading) this.#reloadIfDrained();
     const { raft, applier } = this.#member;
@@ -75,7 +76,7 @@ export class Role {
     const leads = raft.role === 'leader';
     if (this.state === 'primary' && !(leads && raft.term === this.#primaryTerm)) this.#stepDown();
     if (this.state === 'pending' && !leads) {
-      // replies that a reload holds back leave no more
+      // Replies that the reload held back must not be sent.
       if (this.reloading) this.#member.host.steppedDown();
       this.reloading = false;
       this.#setState('replica');
@@ -96,14 +97,14 @@ export class Role {
   discardKeyspace(): void {
     this.keyspaceIsInvalid = true;
     this.#follow();
-    this.#member.snapshots.abandon('the keyspace is reloaded');
+    this.#member.snapshots.abandon('the keyspace is being reloaded');
     this.reload();
   }
 
-  /** W6: what was executed here is not what the log holds: the keyspace is read anew. */
+  /** W6: rebuilds the keyspace from the snapshot and the log, because it does not match the log. */
   rebuild(): void {
     const { snapshots, applier } = this.#member;
-    snapshots.abandon('the keyspace is read anew');
+    snapshots.abandon('the keyspace is being rebuilt from the log');
     this.keyspaceIsInvalid = false;
     applier.rebuild(this.#checkpoints.restore());
     this.#ports.events.keyspaceRebuilding(applier.committedIndex);
@@ -117,8 +118,10 @@ export class Role {
   }
 
   /**
-   * True when a hand-over went on: Raft may have something to do. At the end of a turn, not of a tick, since clients
-   * wait; and after what is committed has left, since that ends the lease: who then has a reply withheld is cut off.
+   * Advances a running switchover. Returns true if there is one, in which case Raft may have output.
+   *
+   * Call it at the end of each event-loop iteration, not only at ticks, because clients are waiting. Committed replies
+   * must be sent first: the transfer ends the lease, and connections with pending replies are then closed.
    */
   moveHandOver(): boolean {
     if (!this.#handOver.active) return false;
@@ -127,7 +130,7 @@ export class Role {
     return true;
   }
 
-  /** A leader that should not lead gives the leadership away: a log member, or one whose disk is stuck or full. */
+  /** Transfers leadership away from a log member, or from a member whose disk is stalled or full. */
   considerHandOff(nowMs: number, diskStalled: boolean): void {
     const { raft, host } = this.#member;
     if (raft.role !== 'leader' || raft.transferring) return;
@@ -152,7 +155,7 @@ export class Role {
 
   #becomePrimary(): void {
     const { raft, keyspace, batches } = this.#member;
-    invariant(batches.inFlightCount === 0, 'a new primary has executed nothing uncommitted');
+    invariant(batches.inFlightCount === 0, 'a new primary has no uncommitted batches');
     invariant(keyspace.effects.length === 0, 'a new primary has no open batch');
     this.#primaryTerm = raft.term;
     keyspace.committed(batches.committedNumber);
@@ -188,7 +191,7 @@ export class Role {
     }
   }
 
-  /** The keyspace records nothing from now on. */
+  /** Stops the keyspace from recording effects. */
   #follow(): void {
     const { keyspace } = this.#member;
     keyspace.role = 'replica';

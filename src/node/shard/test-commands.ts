@@ -1,4 +1,4 @@
-/** What only tests may do to a member: the port of CONFIG and DEBUG (`enable-test-commands`). */
+/** Implements the member operations behind the test-only forms of CONFIG and DEBUG (`enable-test-commands`). */
 import type { TestPort } from '#node/commands/node-port.ts';
 import type { ClientsState } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
@@ -12,7 +12,7 @@ export class TestCommands implements TestPort {
   readonly #host: TestedHost;
   readonly #stall: (durationMs: number) => void;
 
-  /** @param stall stands still for so long */
+  /** @param stall blocks the thread for the given time. */
   constructor(member: TestedMember, host: TestedHost, stall: (durationMs: number) => void) {
     this.#member = member;
     this.#host = host;

@@ -1,6 +1,6 @@
 /**
- * When a member ticks next. While clients, a log or a keyspace keep it busy that is every few milliseconds. A member at
- * rest is woken only for what time alone brings: an idle one costs next to nothing.
+ * Computes the delay until a member's next tick. A busy member ticks every few milliseconds. An idle member wakes only
+ * for its timers, so it uses almost no CPU.
  */
 import type { ClientsState } from './clients/clients-state.ts';
 import type { MemberState } from './member-state.ts';
@@ -14,9 +14,9 @@ interface TickingMember
   readonly host: Pick<ClientsState, 'blocked' | 'pause' | 'runner' | 'withheldReplies'>;
 }
 
-/** A member at rest ticks so often in an election timeout though nothing is due: it watches disks and clocks. */
+/** An idle member still ticks this many times per election timeout, to monitor its disk and clocks. */
 const TICKS_IN_TIMEOUT = 4;
-/** So many of these pass after the last input before it rests: some of what an input sets off is seen to by ticks. */
+/** The number of fast ticks after the last input, because ticks finish some of the work that input starts. */
 const CALM_TICKS = 30;
 
 export class Pace {
@@ -27,14 +27,16 @@ export class Pace {
     this.#longestMs = electionTimeoutMs / TICKS_IN_TIMEOUT;
   }
 
-  /** Input came. True when the member rested: its next tick is to come {@link TICK_MS} from now. */
+  /**
+   * Records input. Returns true if the member was idle, in which case its next tick must come {@link TICK_MS} from now.
+   */
   stir(): boolean {
     const rested = this.#calmTicks > CALM_TICKS;
     this.#calmTicks = 0;
     return rested;
   }
 
-  /** To be asked after a tick: milliseconds until the next. */
+  /** Returns the milliseconds until the next tick. Call it after each tick. */
   next(member: TickingMember, nowMs: number): number {
     const restMs = restOf(member, nowMs);
     this.#calmTicks = restMs === 0 ? 0 : this.#calmTicks + 1;
@@ -43,7 +45,7 @@ export class Pace {
   }
 }
 
-/** For how long a member could do without a tick; 0 when something is under way that ticks move on. */
+/** Returns how long the member can go without a tick; 0 if it has work that ticks advance. */
 function restOf(member: TickingMember, nowMs: number): number {
   const { raft, applier, host, snapshots, slotMoves } = member;
   const { scripts } = host.runner;

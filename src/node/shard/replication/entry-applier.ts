@@ -1,13 +1,13 @@
 /**
- * Turns committed entries into the state of this member: keyspace (data members), settings, membership, shard time.
- * It begins with what a snapshot file holds, where there is one.
+ * Applies committed log entries to this member's state: the keyspace (on data members), settings, membership and shard
+ * time. It starts from a snapshot if there is one.
  *
  * Invariants:
- * - entries are applied once each, in order, only when committed; `appliedIndex` never exceeds the commit index;
- * - what this member executed itself as primary is never applied a second time; if another leader's entry
- *   took its place it is undone or, where that is not possible, the keyspace is rebuilt from the log (rule W6);
- * - a unit in several parts is applied when its last part is committed, or never (rule W4);
- * - the keyspace is never a mixture: until a snapshot is read to its end, `appliedIndex` is before the log.
+ * - Each entry is applied once, in order, and only when committed. `appliedIndex` never exceeds the commit index.
+ * - Effects that this member executed as primary are not applied again. If another leader's entry replaced them, they
+ *   are undone; if that is impossible, the keyspace is rebuilt from the log (W6).
+ * - A unit in several parts is applied when its last part is committed, or never (W4).
+ * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays before the log until loading ends.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
@@ -43,7 +43,7 @@ import {
 import type { Disk } from '#node/shard/ports.ts';
 import type { Restore } from '#node/shard/snapshots/restore.ts';
 
-/** The log on disk, for a keyspace that has to be built anew. */
+/** The log on disk, from which the keyspace can be rebuilt. */
 export interface DurableLog {
   /** Entries up to here can be read. */
   readonly durableIndex: number;
@@ -62,16 +62,16 @@ export function durableLog(disk: Disk, raft: { readonly durableIndex: number }):
 
 export interface EntryApplierEvents {
   settings(settings: Settings): void;
-  /** The slots that the shard owns; null: the log has not said so yet. */
+  /** The slots that the shard owns; null if no applied entry has set them yet. */
   ownership(slots: readonly SlotRange[] | null): void;
-  /** What a snapshot says of slots that moved (`#node/migration`); null: the log has not said anything yet. */
+  /** The slot migration state of a snapshot (`#node/migration`); null resets it. */
   moves(state: Uint8Array | null): void;
-  /** An entry about slots that move; the time that the shard's must not be behind from now on, or 0. */
+  /** Applies a slot migration entry. Returns a lower bound for the shard time, or 0. */
   move(payload: Uint8Array): number;
   movePiece(payload: Uint8Array): void;
-  /** What follows may have content of this format level; 0: the log has not said so yet. */
+  /** Later entries may use this format level; 0 if no applied entry has announced one. */
   formatLevel(level: number): void;
-  /** The keyspace is what it is after this checkpoint entry, which is applied and committed. */
+  /** This checkpoint entry is committed and applied, and the keyspace is in exactly that state. */
   checkpoint(index: number, term: number): void;
   digest(digest: CheckpointDigest): void;
   /** Entry `index` of `term` is committed and applied. */
@@ -80,11 +80,11 @@ export interface EntryApplierEvents {
   lost(): void;
 }
 
-/** What follows may have content of the level of these kinds. */
+/** The entry kinds that announce a format level. */
 const ANNOUNCEMENTS = new Set([KIND_LEVEL_2, KIND_LEVEL_3, KIND_LEVEL_4, KIND_LEVEL_5]);
-/** Committed entries kept in memory to be applied; above that they are read from the log again. */
+/** The most committed entries that are queued in memory. A larger backlog is read from disk again. */
 const MAX_BACKLOG_ENTRIES = 10_000;
-/** Bytes of entries read and applied in one go, so that other work gets its turn (about a millisecond each). */
+/** The entry bytes read and applied in one slice (about a millisecond), so that other work can run in between. */
 const SLICE_BYTES = 1 << 20;
 
 export class EntryApplier {
@@ -98,16 +98,16 @@ export class EntryApplier {
   readonly #keyspace: Keyspace | null;
   readonly #batches: Batches;
   readonly #events: EntryApplierEvents;
-  /** Committed entries as Raft handed them out, ascending, from `#queueAt` on not applied. */
+  /** Committed entries from Raft in ascending order. Those from `#queueAt` on are not applied yet. */
   #queue: Entry[] = [];
   #queueAt = 0;
   #parts: ByteWriter | null = null;
   #rebuildUpTo = 0;
-  /** A snapshot that is being read: nothing is applied before. */
+  /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
-  /** The membership in force at the last applied entry, and the entry that says it; 0 for the initial one. */
+  /** The membership as of the last applied entry, and the index of its config entry (0 for the initial membership). */
   membership: Membership;
   configIndex = 0;
 
@@ -133,23 +133,23 @@ export class EntryApplier {
     return this.appliedIndex === this.committedIndex && this.#restore === null;
   }
 
-  /** The keyspace is not yet what it was before {@link rebuild}. */
+  /** The keyspace has not yet reached the index that was committed when {@link rebuild} was called. */
   get rebuilding(): boolean {
     return this.appliedIndex < this.#rebuildUpTo || this.#restore !== null;
   }
 
-  /** Payloads of entries up to here will not be looked at again. */
+  /** The payloads of entries up to this index are no longer needed. */
   get releasedIndex(): number {
     const kept = this.#queueAt < this.#queue.length;
     return kept ? this.#queue[this.#queueAt].index - 1 : this.committedIndex;
   }
 
-  /** Takes what Raft says is committed, in order and once. */
+  /** Receives newly committed entries from Raft, in order and once each. */
   committed(entries: readonly Entry[]): void {
     for (const entry of entries) {
       invariant(entry.index === this.committedIndex + 1, 'entries are committed in order');
       this.committedIndex = entry.index;
-      // while a snapshot is read the queue would grow without end
+      // While a snapshot is loading, the queue would grow without bound.
       if (this.#restore === null) this.#queue.push(entry);
     }
     if (this.#queue.length - this.#queueAt > MAX_BACKLOG_ENTRIES) this.#forgetQueue();
@@ -164,10 +164,7 @@ export class EntryApplier {
     return head === next ? this.#runQueue() : this.#runDisk(next, head);
   }
 
-  /**
-   * Throws the keyspace away; {@link run} reads it anew, from `restore` where there is one, else from an empty one, and
-   * then from the log.
-   */
+  /** Discards the keyspace. {@link run} then reloads it from `restore`, if given, and replays the log. */
   rebuild(restore: Restore | null): void {
     this.#keyspace?.clear();
     this.#batches.abandon();
@@ -182,7 +179,7 @@ export class EntryApplier {
     this.#events.formatLevel(0);
   }
 
-  /** Begins with a snapshot: at the start, or because the log begins anew after `index`. */
+  /** Starts from the snapshot at `index`, at startup or after a snapshot from another member was installed. */
   begin(index: number, restore: Restore | null): void {
     this.rebuild(restore);
     this.committedIndex = index;
@@ -227,7 +224,10 @@ export class EntryApplier {
     this.#queueAt = 0;
   }
 
-  /** Reads what is committed but not in the queue, up to `head` (0: to the end). False when it is not on disk yet. */
+  /**
+   * Applies committed entries from disk, up to the queue's first index `head` (0: to the end). Returns true if there is
+   * more to do, and false if the entries are not on disk yet.
+   */
   #runDisk(next: number, head: number): boolean {
     const committed = head === 0 ? this.committedIndex : head - 1;
     const last = Math.min(committed, this.#log.durableIndex);
@@ -238,7 +238,7 @@ export class EntryApplier {
     return !this.caughtUp;
   }
 
-  /** False when the keyspace has to be rebuilt first: the entry was not applied. */
+  /** Returns false, without applying the entry, if the keyspace must be rebuilt first. */
   #apply(entry: Entry): boolean {
     let verdict = this.#batches.judge(entry.index, entry.term);
     if (verdict === 'lost') {
@@ -251,7 +251,7 @@ export class EntryApplier {
     if (entry.kind === KIND_EFFECTS) {
       this.#applyEffectsEntry(entry.payload, verdict === 'foreign');
     } else {
-      this.#parts = null; // a unit whose leader fell before its last part: never happened
+      this.#parts = null; // Discard a unit whose leader failed before its last part.
       this.#applyOther(entry);
     }
     this.appliedIndex = entry.index;
@@ -265,7 +265,7 @@ export class EntryApplier {
 
   #applyEffectsEntry(payload: Uint8Array, isForeign: boolean): void {
     if (payload.length < EFFECTS_HEADER_BYTES) {
-      this.#keyspace?.conflicts.report(null, 'the entry is skipped: it has no header');
+      this.#keyspace?.conflicts.report(null, 'entry skipped: the effects header is missing');
       return;
     }
     const { shardTimeMs, flags } = decodeEffectsHeader(payload);
@@ -292,7 +292,9 @@ export class EntryApplier {
     }
   }
 
-  /** Takes back all that was executed here and is not committed; false when it has to be rebuilt. */
+  /**
+   * Undoes all uncommitted effects that this member executed. Returns false if the keyspace must be rebuilt instead.
+   */
   #undoLost(): boolean {
     const undone = this.#keyspace?.undo(this.#batches.numberBeforeInFlight) ?? false;
     if (undone) this.#batches.abandon();
@@ -312,7 +314,7 @@ export class EntryApplier {
     if (this.#parts === null) {
       keyspace.conflicts.report(
         null,
-        'the entry is skipped: the first part of its unit is missing',
+        'entry skipped: the first part of its execution unit is missing',
       );
       return;
     }

@@ -1,7 +1,7 @@
 /**
- * What a primary logs once, as soon as every member reads it (`format-negotiation.ts`): who owns the shard's slots,
- * which until
- * then is what the bootstrap record says; and up to which format level the content of what follows may be.
+ * Proposes two kinds of one-time log entries as soon as every member can read them (`format-negotiation.ts`). One
+ * records the shard's slots, which until then come from the bootstrap record. The other announces the format level that
+ * later entries may use.
  */
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
@@ -18,7 +18,7 @@ import type { Readership } from './format-negotiation.ts';
 
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;
 
-/** The newest first: who reads it reads the others too. */
+/** Newest first, because each level includes the lower ones. */
 const LEVEL_KINDS = [KIND_LEVEL_5, KIND_LEVEL_4, KIND_LEVEL_3, KIND_LEVEL_2];
 const NO_PAYLOAD = new Uint8Array(0);
 
@@ -26,7 +26,7 @@ export class FormatEntries {
   readonly #member: FormatMember;
   readonly #readership: Readership;
   readonly #proposals: Proposals;
-  /** By kind: each is proposed once in a term, and then it is committed or the term is over. */
+  /** The term in which each kind was last proposed. Once per term suffices: the entry commits or the term ends. */
   readonly #proposedTerms = new Map<number, number>();
 
   constructor(member: FormatMember, readership: Readership, proposals: Proposals) {
@@ -38,7 +38,7 @@ export class FormatEntries {
   tick(nowMs: number): void {
     const { ownership, formatLevel, serves, raft, applier } = this.#member;
     if ((ownership.logged && formatLevel === FORMAT_LEVEL) || !serves) return;
-    // who belongs to the shard is settled only when that is committed
+    // The membership is final only when its config entry is committed.
     if (raft.transferring || raft.configIndex !== applier.configIndex) return;
     if (!ownership.logged) this.#propose(KIND_OWNERSHIP, nowMs);
     for (const kind of LEVEL_KINDS) {
@@ -46,7 +46,7 @@ export class FormatEntries {
     }
   }
 
-  /** False when it may not, or cannot, be proposed now. */
+  /** Returns false if the entry cannot be proposed now. */
   #propose(kind: number, nowMs: number): boolean {
     const { ownership, raft } = this.#member;
     const { term } = raft;
@@ -56,7 +56,7 @@ export class FormatEntries {
     const index = raft.propose(kind, payload, nowMs);
     if (index === 0) return false;
     this.#proposedTerms.set(kind, term);
-    // a checkpoint waits until it is applied
+    // Registering the proposal makes checkpoints wait until it is applied.
     void this.#proposals.wait(index, term);
     return true;
   }

@@ -1,14 +1,14 @@
 /**
- * A shard that lost its majority for good goes on with one member that is left, in a new generation
- * (`#base/generation.ts`): how that begins, and what keeps members of an earlier one out.
+ * Implements recovery from permanent quorum loss: one surviving member continues the shard in a new generation
+ * (`#base/generation.ts`), and members of earlier generations are fenced off.
  *
  * Invariants:
- * - a member begins a generation only by an order that names the last entry of its log, and never while it is in touch
- *   with a majority;
- * - members of two generations do not hear each other. Who is of an earlier one gives its memberId up as soon as it
- *   is told;
- * - the first entry of a generation says which slots the shard owns by what the others have, so nothing is served
- *   before.
+ * - A member starts a generation only on a request that names the last entry of its log, and never while a majority is
+ *   reachable.
+ * - Members of different generations do not process each other's Raft messages. A member of an earlier generation gives
+ *   up its memberId as soon as it learns of a later one.
+ * - The first entry of a generation sets the shard's slots from those that other shards do not own. No client is served
+ *   before it is applied.
  */
 import { firstTermOf, generationAfter, generationOf, LAST_GENERATION } from '#base/generation.ts';
 import { encodeMoveEntry } from '#node/migration/entries.ts';
@@ -24,7 +24,7 @@ export interface RecoveryOrder {
   readonly lastTerm: number;
   /** Milliseconds since the Unix epoch. */
   readonly orderedMs: number;
-  /** What the shard owns by what the others say: inclusive ranges, ascending and disjoint. */
+  /** The slots that this shard owns according to the other shards: inclusive ranges, ascending and disjoint. */
   readonly slots: readonly (readonly [number, number])[];
 }
 
@@ -33,12 +33,12 @@ export type RecoveryRefusal = 'MajorityInTouch' | 'OtherLog' | 'NotAMember' | 'B
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class Generations {
-  /** A later generation is there: this member is nobody any more. */
+  /** A later generation exists, so this member no longer belongs to the shard. */
   isOver = false;
   readonly #raft: Raft;
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
-  /** The entry that a generation began with here, until it is applied. */
+  /** The first entry of the generation that this member started, until it is applied. */
   #begun: { readonly index: number; readonly done: () => void } | null = null;
 
   constructor(raft: Raft, options: MemberOptions, ports: MemberPorts) {
@@ -47,7 +47,7 @@ export class Generations {
     this.#ports = ports;
   }
 
-  /** The shard goes on with this member alone; resolves when it leads. */
+  /** Continues the shard with this member as its only voter. Resolves when the generation's first entry is applied. */
   async begin(order: RecoveryOrder): Promise<{ readonly refused: RecoveryRefusal } | null> {
     const raft = this.#raft;
     const generation = generationAfter(raft.term, order.orderedMs);
@@ -70,7 +70,7 @@ export class Generations {
     return null;
   }
 
-  /** All up to `index` is applied. */
+  /** Called when all entries up to `index` are applied. */
   applied(index: number): void {
     const begun = this.#begun;
     if (begun === null || index < begun.index) return;
@@ -78,7 +78,7 @@ export class Generations {
     begun.done();
   }
 
-  /** May Raft hear this message? Who is of an earlier generation is told so. */
+  /** Whether Raft may process this message. A sender from an earlier generation is notified that it is outdated. */
   admits({ from, term }: Message): boolean {
     const theirs = generationOf(term);
     const own = generationOf(this.#raft.term);
@@ -92,13 +92,13 @@ export class Generations {
     return false;
   }
 
-  /** `memberId` says that it is of a later generation. */
+  /** Handles a notification from `memberId` that it belongs to a later generation. */
   toldOutdated(memberId: string): void {
     const { voters, learners } = this.#raft.membership;
     if (voters.includes(memberId) || learners.includes(memberId)) this.#end();
   }
 
-  /** It has nothing of any generation, and counts in none. */
+  /** This member has an empty log and is in no membership, so it can join any generation. */
   get #isNew(): boolean {
     return this.#raft.lastIndex === 0 && !this.#isMember;
   }

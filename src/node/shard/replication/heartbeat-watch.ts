@@ -1,16 +1,17 @@
 /**
- * What a member tells the pulse thread, and what it takes from it into its Raft core. Without a pulse thread there
- * is nothing to do.
+ * Connects the Raft core to the heartbeat thread: it publishes the core's term and role, and feeds received heartbeats
+ * and acknowledgments into the core. Without a heartbeat thread it does nothing.
  *
- * Invariants: the present term and standing are told after every call of the core, before its messages are answered;
- * what the pulse has heard is taken before anyone is judged by his silence, and before a lease is called over.
+ * Invariants:
+ * - The term and role are published after every call into the core, before its messages are answered.
+ * - Heartbeats are collected before any member is considered unreachable, and before the lease is considered expired.
  */
 import type { Clock } from '#base/clock.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { Pulse, PulseStanding } from '#node/shard/ports.ts';
 
 export class PulseWatch {
-  /** When a leader was last heard of by the pulse; 0: never. */
+  /** The time of the heartbeat thread's last contact with a leader; 0 for never. */
   heardMs = 0;
   readonly #raft: Raft;
   readonly #pulse: Pulse | null;
@@ -23,27 +24,27 @@ export class PulseWatch {
     this.#clock = clock;
   }
 
-  /** Tells where the core stands now. */
+  /** Publishes the core's current term and role. */
   publish(leaderContactMs: number): void {
     const pulse = this.#pulse;
     if (pulse === null) return;
     const { leaderId, term } = this.#raft;
     if (leaderId !== this.#leaderId) {
-      // when this thread is busy from now on, the pulse must have heard of the first contact
+      // The heartbeat thread must know of the first contact, in case this thread becomes busy now.
       this.#leaderId = leaderId;
       pulse.tick(this.#clock.monotonicMs(), leaderContactMs);
     }
     pulse.publish(term, this.#standing);
   }
 
-  /** Tells that this thread lives, and takes what the pulse has heard; before the core's own tick. */
+  /** Reports that the command thread is alive and collects heartbeats. Call it before the core's own tick. */
   tick(leaderContactMs: number): void {
     if (this.#pulse === null) return;
     this.take();
     this.#pulse.tick(this.#clock.monotonicMs(), leaderContactMs);
   }
 
-  /** Takes what the pulse has heard. */
+  /** Passes the heartbeats and acknowledgments that the heartbeat thread has received to the core. */
   take(): void {
     const pulse = this.#pulse;
     if (pulse === null) return;
@@ -51,7 +52,7 @@ export class PulseWatch {
     const { id: self, term } = raft;
     if (raft.role !== 'leader') {
       const heardMs = pulse.heardMs(term);
-      // read after it: the core does not count what it has not come to yet
+      // Read the clock afterwards, because the core ignores times in its future.
       const nowMs = this.#clock.monotonicMs();
       if (heardMs === 0) return;
       this.heardMs = Math.min(heardMs, nowMs);

@@ -7,7 +7,7 @@ import { LogTimes } from './log-times.ts';
 
 const FOLLOWER = { role: 'follower', lastIndex: 9000 } as const;
 
-test('a lag in entries is told in time, to a tenth of a second and some percent', () => {
+test('a lag in entries is converted to time within 150 ms plus 15 percent', () => {
   const seed = 4711;
   const random = new Prng(seed);
   const times = new LogTimes();
@@ -29,7 +29,7 @@ test('a lag in entries is told in time, to a tenth of a second and some percent'
   expect(times.ageMs(nowMs, 0)).toBe(0);
 });
 
-test('some batches are timed from their end until they are committed', () => {
+test('a sample of batches is timed from close to commit', () => {
   let nowMs = 1000;
   const batches = new Batches(1024);
   const lags = new Lags(batches, { monotonicMs: () => nowMs, wallMs: () => 0 });
@@ -53,7 +53,7 @@ test('some batches are timed from their end until they are committed', () => {
   const timed = lags.commits.counts.reduce((sum, count) => sum + count, 0);
   expect(timed).toBe(10);
   expect(lags.commits.sumSeconds).toBeCloseTo(0.03);
-  // what a leader has not seen committed when it steps down says nothing
+  // Batches that are uncommitted at a step-down are not measured.
   for (let i = 0; i < 4; i++) close();
   lags.tick(nowMs, FOLLOWER, false);
   batches.abandon();
@@ -62,7 +62,7 @@ test('some batches are timed from their end until they are committed', () => {
   expect(lags.commits.sumSeconds).toBeCloseTo(0.03);
 });
 
-test('time in which clients are held back is counted with ticks', () => {
+test('ticks add up the time during which clients are throttled', () => {
   const lags = new Lags(new Batches(1024), { monotonicMs: () => 0, wallMs: () => 0 });
   const leader = { role: 'leader', lastIndex: 5 } as const;
   lags.tick(100, leader, false);

@@ -1,6 +1,6 @@
 /**
- * How much time passes until writes are durable and others have them, for metrics. Looked at with ticks and turns
- * rather than with commands, and of the batches only some are timed.
+ * Measures commit latency, replication lag and throttling for metrics. It is updated per tick and event-loop iteration
+ * instead of per command, and times only a sample of the batches.
  */
 import type { Clock } from '#base/clock.ts';
 import { Histogram } from '#base/histogram.ts';
@@ -8,20 +8,20 @@ import type { Raft } from '#node/raft/raft.ts';
 import type { Batches } from './batches.ts';
 import { LogTimes } from './log-times.ts';
 
-/** Of so many batches one is timed. */
+/** One of this many batches is timed. */
 const TIMED_EVERY = 4;
 
 export class Lags {
-  /** From the end of a batch until it was committed. */
+  /** The time from the close of a batch to its commit. */
   readonly commits = new Histogram();
   throttledSeconds = 0;
   readonly #batches: Batches;
   readonly #clock: Clock;
   readonly #logTimes = new LogTimes();
   #tickedMs = 0;
-  /** Until this batch is committed there is nothing to do. */
+  /** The batch number whose commit triggers the next step. */
   #awaited = 0;
-  /** When that was closed, if it is being timed; else 0. */
+  /** The time at which that batch closed if it is being timed; otherwise 0. */
   #closedMs = 0;
 
   constructor(batches: Batches, clock: Clock) {
@@ -29,7 +29,7 @@ export class Lags {
     this.#clock = clock;
   }
 
-  /** @param throttled clients are read no further, since too much waits for its commit. */
+  /** @param throttled client input is throttled because too much data waits for its commit. */
   tick(nowMs: number, raft: Pick<Raft, 'role' | 'lastIndex'>, throttled: boolean): void {
     if (throttled) this.throttledSeconds += (nowMs - this.#tickedMs) / 1000;
     this.#tickedMs = nowMs;
@@ -41,7 +41,7 @@ export class Lags {
     }
   }
 
-  /** Batches of this leader may have been committed. */
+  /** Call whenever batches may have been committed. */
   look(): void {
     const { committedNumber, openNumber, closedMs } = this.#batches;
     if (committedNumber < this.#awaited) return;
@@ -55,7 +55,7 @@ export class Lags {
     }
   }
 
-  /** For how long a log that ends with `index` has lacked something, on the leader. */
+  /** On the leader, returns how long a log that ends at `index` has been behind. */
   secondsBehind(index: number): number {
     return this.#logTimes.ageMs(this.#clock.monotonicMs(), index) / 1000;
   }

@@ -1,9 +1,8 @@
 /**
- * When the log of a primary had how many entries: tells for how long somebody has lacked what he lacks. Samples get
- * sparser with their age: while writes go on, what is long ago is known to some percent, and what is recent to a tenth
- * of a second.
+ * Samples a primary's last log index over time, to convert a follower's lag from entries into time. Older samples are
+ * sparser: under continuous writes, old times are accurate to a few percent and recent times to 100 ms.
  *
- * Invariant: times and indexes rise from sample to sample.
+ * Invariant: times and indexes increase from sample to sample.
  */
 const APART_MS = 100;
 const SAMPLES = 128;
@@ -13,7 +12,7 @@ export class LogTimes {
   readonly #indexes = new Float64Array(SAMPLES);
   #count = 0;
 
-  /** Call often; looks at `lastIndex` ten times a second. */
+  /** Samples `lastIndex` ten times per second. Call it often. */
   note(nowMs: number, lastIndex: number): void {
     const newest = this.#count - 1;
     if (newest >= 0) {
@@ -25,12 +24,12 @@ export class LogTimes {
     this.#count++;
   }
 
-  /** This member leads no more: its log may get shorter. */
+  /** Clears the samples after a step-down, because the log may be truncated. */
   forget(): void {
     this.#count = 0;
   }
 
-  /** For how long the log has had more than `index`; 0 when it has not, or not for a tenth of a second. */
+  /** Returns how long the log has had entries after `index`; 0 if it has none or they are not sampled yet (100 ms). */
   ageMs(nowMs: number, index: number): number {
     for (let i = 0; i < this.#count; i++) {
       if (this.#indexes[i] > index) return Math.max(0, nowMs - this.#times[i]);
@@ -38,7 +37,7 @@ export class LogTimes {
     return 0;
   }
 
-  /** Drops the sample without which the gap is the smallest, measured by its age. */
+  /** Drops the sample whose removal leaves the smallest gap relative to its age. */
   #thin(nowMs: number): void {
     const times = this.#times;
     let least = Infinity;

@@ -1,30 +1,30 @@
 /**
- * `durability: async`: how much that was acknowledged a lost primary may take with it.
+ * Limits the acknowledged writes that can be lost with the primary under `durability: async`.
  *
- * While the oldest uncommitted write is young, replies wait for nothing but the lease. From half the bound on further
- * writes wait until commits catch up; from the bound on no write is acknowledged before its commit. So what is lost was
- * acknowledged within the bound, and who writes faster than disks are slows down. Only when nothing at all has been
- * committed for as long as the bound are writes refused: then a majority is gone, or its disks are stuck.
+ * While the oldest uncommitted write is younger than half the bound, replies wait only for the lease. After that, new
+ * writes wait for commits to catch up. At the bound, no write is acknowledged before its commit. Lost writes were
+ * therefore acknowledged within the bound, and a client that outpaces the disks is slowed down. Writes are refused only
+ * if nothing has been committed for the whole bound, which means that a majority is down or its disks are stalled.
  *
- * A batch costs the disk and this thread nearly the same, however small it is. As nobody waits for one, the next is
- * closed when a fiftieth part of the bound has passed.
+ * A batch has a nearly fixed cost for the disk and this thread. No reply waits for it, so batches close one fiftieth of
+ * the bound apart.
  */
 import type { Batches } from './batches.ts';
 
-/** The part of the bound for which one look at the commits counts at most. */
+/** The largest fraction of the bound that one check can add to the time without commits. */
 const LOOK_PART = 0.25;
-/** The part of the bound that is between two batches. */
+/** The interval between two batches, as a fraction of the bound. */
 const BATCH_PART = 0.02;
 /**
- * If that is less there is nothing between them: when no client sends anything, only the tick closes a batch, and that
- * would be late for a small bound.
+ * A shorter interval is not used. Without client input only the tick closes a batch, which would be too late for a
+ * small bound.
  */
 const LEAST_APART_MS = 10;
-/** A batch of so many bytes waits no longer: from there on more in it saves next to nothing, and leaves the cache. */
+/** A batch of this size closes immediately. A larger one would save almost nothing and would not fit the CPU cache. */
 const LARGE_BATCH_BYTES = 256 * 1024;
 
 export class LossBound {
-  /** Nothing has been committed for as long as the bound, though something waits for it. */
+  /** Writes are waiting, and nothing has been committed for the length of the bound. */
   stuck = false;
   readonly #batches: Batches;
   readonly #boundMs: number;
@@ -40,25 +40,27 @@ export class LossBound {
     this.#apartMs = apartMs < LEAST_APART_MS ? 0 : apartMs;
   }
 
-  /** The open batch, of so many bytes, is to take in more before it is closed. */
+  /** Whether the open batch, which has `openBytes`, should keep collecting effects. */
   collects(nowMs: number, openBytes: number): boolean {
     return openBytes < LARGE_BATCH_BYTES && nowMs - this.#batches.closedMs < this.#apartMs;
   }
 
-  /** Writes are to wait: the oldest uncommitted one is half as old as it may become. */
+  /** Whether new writes must wait, because the oldest uncommitted write has reached half the bound. */
   isNear(nowMs: number): boolean {
     return nowMs - this.#batches.oldestMs >= this.#boundMs / 2;
   }
 
-  /** No write may be acknowledged that is not committed. */
+  /** Whether writes may be acknowledged only after their commit. */
   isReached(nowMs: number): boolean {
     return nowMs - this.#batches.oldestMs >= this.#boundMs;
   }
 
   /**
-   * To be called with every tick. A thread that was busy has yet to read what others have committed meanwhile, so the
-   * time since the last look does not count in full.
-   * @param isBatchHeld a paused script keeps the open batch from closing, so disks and majority are not at fault.
+   * Checks commit progress; call it at every tick. A busy thread may not have read recent acknowledgments yet, so a
+   * long interval since the last check counts only in part.
+   *
+   * @param isBatchHeld a paused script keeps the open batch from closing, so the disks and the majority are not at
+   *   fault.
    */
   look(nowMs: number, committedIndex: number, isBatchHeld = false): void {
     const sinceMs = Math.min(nowMs - this.#lookedMs, this.#boundMs * LOOK_PART);

@@ -1,14 +1,14 @@
 /**
- * What the shard puts into log entries. Raft carries these bytes without reading them; its own kinds
+ * Defines the kinds and payload encodings of the shard's log entries. Raft treats the payloads as opaque; its own kinds
  * are below {@link KIND_EFFECTS}.
  *
- * An EFFECTS entry holds whole units (rule W4): `[shard time f64][flags u8][effects]`. A unit that is too
- * large for one entry spans several: the first has {@link FIRST_PART}, the last {@link LAST_PART}, and
- * nothing of it is applied before the last is committed. An entry of whole units carries both flags.
+ * An EFFECTS entry holds complete execution units (W4): `[shard time f64][flags u8][effects]`. A unit that is too large
+ * for one entry spans several. The first has {@link FIRST_PART}, the last has {@link LAST_PART}, and none is applied
+ * before the last is committed. An entry of complete units has both flags.
  *
- * What comes to the log later gets a kind of a new format level (`#node/raft/entry.ts`), and is proposed when every
- * member has said that it reads that level ({@link Readership}). New content of a kind that there is comes after an
- * entry that announces it ({@link KIND_LEVEL_2} and those above).
+ * A new entry kind gets a new format level (`#node/raft/entry.ts`) and is proposed only after every member has declared
+ * that it reads that level ({@link Readership}). New content in an existing kind must follow an entry that announces
+ * its level ({@link KIND_LEVEL_2} and above).
  */
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
 import type { UserDefinition } from '#node/acl/users.ts';
@@ -16,27 +16,25 @@ import { decodeSlots, encodeSlots, type SlotRange } from '#node/cluster/descript
 
 export const KIND_EFFECTS = 2;
 export const KIND_SETTINGS = 3;
-/** Every data member's next snapshot is of the keyspace after this entry. No payload. */
+/** Every data member takes its next snapshot from the keyspace as of this entry. No payload. */
 export const KIND_CHECKPOINT = 4;
-/** What the keyspace was after a checkpoint: {@link encodeDigest}. */
+/** The digest of the keyspace at a checkpoint: {@link encodeDigest}. */
 export const KIND_DIGEST = 5;
-/** Which slots the shard owns, all of them: {@link encodeOwnership}. Of format level 1. */
+/** The complete list of the shard's slots: {@link encodeOwnership}. Format level 1. */
 export const KIND_OWNERSHIP = 0x16;
-/** What follows in the log may have content of format level 2, in entries of any kind. No payload. */
+/** Announces that later entries of any kind may have content of format level 2. No payload. */
 export const KIND_LEVEL_2 = 0x20;
-/** The same of format level 3. */
+/** Announces format level 3. */
 export const KIND_LEVEL_3 = 0x30;
-/** The same of format level 4: slots may move. */
+/** Announces format level 4, which allows slot migration. */
 export const KIND_LEVEL_4 = 0x40;
-/** The same of format level 5. */
+/** Announces format level 5. */
 export const KIND_LEVEL_5 = 0x50;
-/**
- * The shard goes on with one member that was left, in a new generation: what it owns (`#node/migration/entries.ts`).
- */
+/** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
 export const KIND_GENERATION = 0x51;
-/** What became of slots that move (`#node/migration/entries.ts`). */
+/** A state change of a slot migration (`#node/migration/entries.ts`). */
 export const KIND_MOVE = 0x41;
-/** A piece of the keys that come with slots (the same). */
+/** A chunk of the keys of imported slots (`#node/migration/entries.ts`). */
 export const KIND_MOVE_PIECE = 0x42;
 
 export const FIRST_PART = 1;
@@ -70,7 +68,7 @@ export function decodeEffectsHeader(payload: Uint8Array): EffectsHeader {
   return { shardTimeMs: view.getFloat64(0, true), flags: payload[8] };
 }
 
-/** The content of the keyspace at a checkpoint, as its leader had it. */
+/** The digest of the leader's keyspace at a checkpoint. */
 export interface CheckpointDigest {
   /** The checkpoint's index. */
   readonly index: number;

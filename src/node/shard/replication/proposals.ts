@@ -1,4 +1,6 @@
-/** Proposals that somebody waits for: settled when their entry is applied, or known to be lost. */
+/**
+ * Tracks Raft proposals that a caller waits for. Each promise resolves when its entry is applied or may have been lost.
+ */
 interface Waiting {
   readonly index: number;
   readonly term: number;
@@ -8,12 +10,15 @@ interface Waiting {
 export class Proposals {
   #waiting: Waiting[] = [];
 
-  /** Nobody waits. */
+  /** No proposal is waiting. */
   get empty(): boolean {
     return this.#waiting.length === 0;
   }
 
-  /** The index when the entry proposed there in `term` is applied; null when its outcome became unknown. */
+  /**
+   * Resolves to `index` when the entry proposed at that index in `term` is applied, or to null if its outcome is
+   * unknown.
+   */
   wait(index: number, term: number): Promise<number | null> {
     return new Promise((settle) => {
       this.#waiting.push({ index, term, settle });
@@ -28,7 +33,7 @@ export class Proposals {
     }
   }
 
-  /** This member leads no more. */
+  /** Resolves all proposals to null after this member has lost leadership. */
   abandon(): void {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;

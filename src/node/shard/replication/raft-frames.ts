@@ -1,4 +1,4 @@
-/** Raft's messages as frames on peer links. */
+/** Encodes and decodes Raft messages as frames on peer links. */
 import { ByteWriter } from '#base/bytes.ts';
 import { decodeMessage, encodeMessage, MemberIds } from '#node/raft/codec.ts';
 import type { Message } from '#node/raft/message.ts';
@@ -29,7 +29,7 @@ export class RaftFrames {
     this.#peers.send(message.to, frameType, this.#writer.written);
   }
 
-  /** Null for a frame of something else, and for a message that is not `fromMemberId`'s to this member. */
+  /** Decodes a frame. Returns null if it is not a Raft message from `fromMemberId` to this member. */
   read(fromMemberId: string, frameType: number, bytes: Uint8Array): Message | null {
     if (frameType !== PEER_FRAME_RAFT && frameType !== PEER_FRAME_COMMIT) return null;
     const message = decodeMessage(bytes, this.#ids);

@@ -1,17 +1,18 @@
 /**
- * A replica whose clients read says so to its leader, which then tells it at once what is committed: who has seen the
- * reply to a write finds it here. Where nobody reads the commit index comes with the next entries, at no cost.
+ * Notifies the leader while clients read from this replica. The leader then announces each commit to the replica
+ * immediately, so a client that has the reply to a write finds the write here. Without readers, the commit index
+ * arrives with the next entries at no extra cost.
  *
- * Invariant: while a client reads here, the present leader hears of it more often than it forgets ({@link READERS_MS}).
+ * Invariant: while a client reads here, the current leader is notified more often than every {@link READERS_MS}.
  */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Session } from '#node/session/session.ts';
 import { PEER_FRAME_READERS, type Peers } from '#node/shard/ports.ts';
 
-/** For how long a leader believes what it was told. */
+/** How long a notification remains valid on the leader. */
 export const READERS_MS = 5000;
 const TELL_AGAIN_MS = 1000;
-/** A connection that has asked nothing for so long does not count. */
+/** A connection that has been idle for this long does not count as a reader. */
 const IDLE_MS = 60_000;
 
 const NO_PAYLOAD = new Uint8Array(0);
@@ -20,7 +21,7 @@ export class Readers {
   readonly #raft: Raft;
   readonly #peers: Peers;
   readonly #sessions: ReadonlyMap<number, Session>;
-  /** The term whose leader knows of readers here; 0: none does. */
+  /** The term whose leader has been notified; 0 for none. */
   #toldTerm = 0;
   #lookAtMs = 0;
 
@@ -30,7 +31,7 @@ export class Readers {
     this.#sessions = sessions;
   }
 
-  /** A client reads here. */
+  /** Called when a client reads from this replica. */
   seen(): void {
     if (this.#toldTerm !== this.#raft.term) this.#tell();
   }
@@ -39,7 +40,7 @@ export class Readers {
     if (nowMs >= this.#lookAtMs) this.look(nowMs);
   }
 
-  /** Looks for readers, of whom the leader is told: another one, or the same again. */
+  /** Notifies the current leader, again if necessary, if any session is an active reader. */
   look(nowMs: number): void {
     this.#lookAtMs = nowMs + TELL_AGAIN_MS;
     this.#toldTerm = 0;

@@ -1,6 +1,7 @@
 /**
- * A planned change of leader (dissertation §3.10) around a running workload: commands are parked, what is in
- * flight commits, then Raft transfers. If the target does not take over in time, commands run here again.
+ * Implements a switchover, the planned change of primary under load (Raft dissertation §3.10). Commands are parked,
+ * in-flight batches commit, and then Raft transfers leadership. If the target does not take over in time, this member
+ * resumes serving.
  */
 import type { Raft } from '#node/raft/raft.ts';
 import type { Peers } from '#node/shard/ports.ts';
@@ -20,15 +21,17 @@ export type HandOverResult =
   | { readonly kind: 'refused'; readonly reason: 'NotLeader' | 'Stale' | 'NoTarget' | 'Busy' }
   | { readonly kind: 'timeout' };
 
-/** Between two tries of a leader that had better not lead to find another, in milliseconds. */
+/** The interval between transfer attempts by a leader that cannot serve. */
 const UNFIT_PAUSE_MS = 200;
-/** The same of one that can serve but not write; and how long it parks commands for that. */
+/** The same interval for a primary whose disk is full, and how long each attempt may park commands. */
 const NO_ROOM_PAUSE_MS = 10_000;
 const NO_ROOM_PARKED_MS = 1000;
-/** How long it was so before: others, whose disks may fill just now, look at them once a second. */
+/**
+ * How long the disk must be full first. Other disks may be filling too, and members measure them only once per second.
+ */
 const NO_ROOM_FOR_MS = 2000;
 
-/** How long to wait, after stepping down, until a successor is known: it may be stopping as well. */
+/** How long to wait for a new leader after stepping down. The successor may be shutting down too. */
 const SUCCESSOR_MS = 1500;
 
 interface Running {
@@ -38,7 +41,7 @@ interface Running {
   readonly target: string;
   readonly settle: (result: HandOverResult) => void;
   transferring: boolean;
-  /** When this member was first seen not to lead any more; 0 before. */
+  /** The time at which the step-down was first observed; 0 before that. */
   steppedDownMs: number;
 }
 
@@ -48,10 +51,10 @@ export class HandOver {
   readonly #peers: Pick<Peers, 'isUp'>;
   #running: Running | null = null;
   #lastTryMs = -Infinity;
-  /** Since when this member has no room and others have; Infinity when that is not so. */
+  /** The time since which only this member's disk is full; Infinity otherwise. */
   #noRoomSinceMs = Infinity;
 
-  /** @param logMembers memberIds that hold no keyspace and so are no target. */
+  /** @param logMembers the memberIds of the log members, which are never targets. */
   constructor(raft: Raft, logMembers: ReadonlySet<string>, peers: Pick<Peers, 'isUp'>) {
     this.#logMembers = logMembers;
     this.#peers = peers;
@@ -84,7 +87,7 @@ export class HandOver {
     });
   }
 
-  /** @param drained nothing executed here is uncommitted. */
+  /** @param drained everything that this member executed is committed. */
   tick(nowMs: number, drained: boolean): void {
     const running = this.#running;
     if (running === null) return;
@@ -106,17 +109,17 @@ export class HandOver {
     if (drained && !running.transferring) {
       running.transferring = raft.transferTo(running.target, nowMs);
     } else if (running.transferring && !raft.transferring) {
-      running.transferring = false; // Raft gave up on this try
+      running.transferring = false; // Raft abandoned this attempt.
     }
   }
 
-  /** All members of a shard may be stopped at once: then nobody is left to wait for. */
+  /** Some other data voter is connected. If all members of a shard stop at once, there is no successor to wait for. */
   get #somebodyIsThere(): boolean {
     const { voters } = this.#raft.membership;
     return voters.some((id) => !this.#logMembers.has(id) && this.#peers.isUp(id));
   }
 
-  /** This leader cannot serve at all: whoever can is told to stand, and clients are left without answers. */
+  /** Transfers leadership without draining, because this leader cannot serve at all. Pending replies are not sent. */
   leave(nowMs: number): void {
     if (nowMs - this.#lastTryMs < UNFIT_PAUSE_MS) return;
     this.#lastTryMs = nowMs;
@@ -125,9 +128,9 @@ export class HandOver {
   }
 
   /**
-   * Rule W7: a primary whose disk has no room for writes hands over to a member that has `neededBytes`.
+   * W7: a primary whose disk is too full for writes switches over to a member with `neededBytes` free.
    *
-   * @param noRoom it has none, and a majority has
+   * @param noRoom this member's disk is full, and a majority has free space.
    */
   leaveForRoom(noRoom: boolean, neededBytes: number, nowMs: number): void {
     this.#noRoomSinceMs = noRoom ? Math.min(this.#noRoomSinceMs, nowMs) : Infinity;
@@ -141,9 +144,9 @@ export class HandOver {
   }
 
   /**
-   * The live data member with the most of the log, '' when there is none.
+   * Returns the reachable data voter with the longest log, or '' if there is none.
    *
-   * @param freeBytes that its disk must have at least
+   * @param freeBytes the minimum free space on its disk.
    */
   bestTarget(nowMs: number, freeBytes = 0): string {
     let best = '';

@@ -10,11 +10,11 @@ test.each([
   { why: 'another, if none was', last: '', self: 'a', electing: false, standIn: 'b' },
   { why: 'another, if that is gone', last: 'x', self: 'b', electing: false, standIn: 'a' },
   { why: 'a voter, for a learner', last: 'a', self: 'x', electing: true, standIn: 'a' },
-])('without a primary stands $why', ({ last, self, electing, standIn }) => {
+])('without a primary, a member advertises $why', ({ last, self, electing, standIn }) => {
   expect(standInOf(CANDIDATES, last, self, electing)).toBe(standIn);
 });
 
-test('who is alone stands for itself', () => {
+test('the only candidate advertises itself', () => {
   expect(standInOf(['a'], 'a', 'a', false)).toBe('a');
   expect(standInOf([], 'a', 'a', true)).toBe('');
 });

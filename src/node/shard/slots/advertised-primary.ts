@@ -1,15 +1,16 @@
 /**
- * Who stands where the primary would in what a member tells clients of its own shard, while that has none.
+ * Chooses the member that CLUSTER replies advertise as this shard's primary while the shard has none.
  *
- * Redis goes on naming the primary that failed until another takes its place. A client that is told of nobody drops
- * its connections to the whole shard and looks for the cluster again from its seeds; one that is told of the dead
- * waits for it. Whoever is named answers by its own log alone, so a wrong name costs a redirect.
+ * Redis keeps advertising a failed primary until another replaces it. A client that sees no primary drops its
+ * connections to the whole shard and rediscovers the cluster from its seed nodes, whereas a client that sees a dead
+ * primary waits for it. The advertised member decides from its own log whether it may serve, so a wrong choice costs
+ * only a redirect.
  *
- * @param candidates memberIds of the data members that vote.
- * @param lastPrimary who was primary last, as far as this member knows; '' when nobody was.
- * @param self this member, which is not primary.
- * @param electing no leader is known, but not for long: this member holds commands until there is one.
- * @returns a memberId; '' without candidates.
+ * @param candidates the memberIds of the data voters.
+ * @param lastPrimary the last primary that this member knows of; '' if there was none.
+ * @param self this member, which is not the primary.
+ * @param electing an election started recently, and this member parks commands until it ends.
+ * @returns a memberId; '' if there are no candidates.
  */
 export function standInOf(
   candidates: readonly string[],
@@ -17,7 +18,7 @@ export function standInOf(
   self: string,
   electing: boolean,
 ): string {
-  // the command waits here for the end of the election, and then runs or is redirected
+  // A command sent here waits for the election and is then run or redirected.
   if (electing && candidates.includes(self)) return self;
   if (lastPrimary !== self && candidates.includes(lastPrimary)) return lastPrimary;
   return candidates.find((memberId) => memberId !== self) ?? candidates[0] ?? '';

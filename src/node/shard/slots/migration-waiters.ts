@@ -1,4 +1,4 @@
-/** Clients whose commands are on slots that move: they wait until it is decided who serves them. */
+/** Holds the sessions whose commands use migrating slots until it is decided which shard serves those slots. */
 import { slotOfKey } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { Moves } from '#node/migration/migrations.ts';
@@ -20,9 +20,9 @@ export class MoveWaiters {
     this.#routes = routes;
   }
 
-  /** Does the command have to wait? Then the session does. */
+  /** Returns true, and registers the session, if the command must wait. */
   holds(session: Session, entry: CommandEntry, slot: number, changes: boolean): boolean {
-    // keys name the slot of a transaction, in which there may be a FLUSHALL all the same
+    // A transaction is routed by the slot of its keys, but it may also contain FLUSHALL.
     const isForAll = entry.isExec && session.transaction.writesAll;
     if (!this.#moves.parks(slot, changes) && !(isForAll && this.#moves.parks(-1, true))) {
       return false;
@@ -35,7 +35,7 @@ export class MoveWaiters {
     this.#waiting.delete(session);
   }
 
-  /** Commands may run, or be sent on. */
+  /** Resumes all waiting sessions, so that their commands are run or redirected. */
   letGo(): void {
     if (this.#waiting.size === 0) return;
     const waiting = this.#waiting;
@@ -43,14 +43,14 @@ export class MoveWaiters {
     for (const session of waiting) this.#host.resumeLater(session);
   }
 
-  /** The slots [first, last] are another shard's: who is blocked on their keys is sent there. */
+  /** Redirects the commands blocked on keys in slots [first, last], which another shard now owns. */
   sendOn(first: number, last: number): void {
     this.#host.blocked.sendOn((slot, { connection }) =>
       slot >= first && slot <= last ? this.#routes.toOwner(slot, connection.listener) : null,
     );
   }
 
-  /** The shard owns other slots than before: who is subscribed to channels of those that left is told. */
+  /** Unsubscribes clients from the shard channels of slots that this shard no longer owns. */
   slotsLeft(): void {
     const { publisher } = this.#host;
     publisher.slotsLeft((channel) => !this.#host.owns(slotOfKey(channel, 0, channel.length)));

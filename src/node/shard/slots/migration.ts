@@ -1,4 +1,4 @@
-/** Moving slots (`#node/migration`) as a part of this member: what it needs of Raft, keyspace, clients and gossip. */
+/** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
@@ -44,7 +44,7 @@ interface MigratingMember
 export type { MovesStatus } from '#node/migration/migrations.ts';
 
 const NO_LIBRARIES = new Uint8Array(0);
-/** From this format level on all members read what is logged of moves. */
+/** The format level that slot migration entries require. */
 const LEVEL = 4;
 
 export class SlotMoves implements MoveHost {
@@ -86,7 +86,7 @@ export class SlotMoves implements MoveHost {
   }
 
   receive(fromMemberId: string, bytes: Uint8Array): void {
-    // a script that takes long has its unit open: what is not answered is said again
+    // A paused script has its unit open. The frame is dropped, and the sender repeats it.
     if (!this.#member.serves || this.#member.host.runner.scripts.paused) return;
     this.moves.receive(fromMemberId, bytes, this.#monotonicMs());
   }
@@ -95,7 +95,10 @@ export class SlotMoves implements MoveHost {
     return this.moves.status(this.#monotonicMs());
   }
 
-  /** The shard takes no slots any more; false when it has some, or a move is not over. */
+  /**
+   * Retires the shard, so that it accepts no more slots. Returns false if it still owns slots or a migration is in
+   * progress.
+   */
   async retire(): Promise<boolean> {
     const { ledger } = this;
     if (ledger.retired) return true;
@@ -157,7 +160,7 @@ export class SlotMoves implements MoveHost {
     const { ownership, host } = this.#member;
     const isNew = ownership.ranges.length === 0 && this.keys.libraries.all.size === 0;
     if (libraries.length === 0 || !isNew) return;
-    // as a command would: they are logged with the open batch
+    // Run as a unit, so that the libraries are logged with the open batch.
     host.beginUnit();
     for (const library of decodeLibraries(libraries).values()) this.keys.libraries.put(library);
     host.endUnit(0);
@@ -192,10 +195,10 @@ export class SlotMoves implements MoveHost {
 
   #propose(kind: number, payload: Uint8Array): number {
     const { raft } = this.#member;
-    // what was executed before stands before it in the log: a replica empties and fills the slots in this order
+    // Earlier effects must precede this entry in the log, because a replica empties and fills slots in log order.
     if (raft.transferring || !this.#member.closeBatch()) return 0;
     const index = raft.propose(kind, payload, this.#monotonicMs());
-    // a checkpoint waits until it is applied
+    // Registering the proposal makes checkpoints wait until it is applied.
     if (index !== 0) void this.#proposals.wait(index, raft.term);
     return index;
   }

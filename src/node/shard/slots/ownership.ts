@@ -1,9 +1,9 @@
 /**
- * Which slots this shard owns, and since which epoch: the one truth for sessions, for what gossip tells the other
- * shards, and for what commands say of this one. Of two shards that claim a slot the one at the higher epoch owns it.
+ * Records which slots this shard owns, and since which epoch. It is the single source for routing, gossip and CLUSTER
+ * replies. If two shards claim a slot, the claim with the higher epoch wins.
  *
- * It is state of the log, and changes when an entry is applied. Before the first entry about it the shard owns what its
- * bootstrap record names.
+ * Ownership is log state and changes when an entry is applied. Before the first such entry, the shard owns the slots in
+ * its bootstrap record.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { SlotRange } from '#node/cluster/descriptor.ts';
@@ -14,23 +14,23 @@ const FIRST_EPOCH = 1;
 export class Ownership {
   /** Ascending and disjoint. */
   ranges: readonly SlotRange[] = [];
-  /** The same without epochs: as few inclusive ranges as there can be. */
+  /** The same slots without epochs, merged into as few inclusive ranges as possible. */
   spans: readonly (readonly [number, number])[] = [];
-  /** The log says so, not the bootstrap record. */
+  /** The slots come from the log, not from the bootstrap record. */
   logged = false;
-  /** The shard is to have none any more: others hear that it is gone. */
+  /** The shard will never own slots again, and gossip reports it as removed. */
   retired = false;
   readonly #given: readonly SlotRange[];
-  /** 1 at each slot that is owned: for a quick look. */
+  /** 1 for each owned slot, for fast lookups. */
   readonly #owned = new Uint8Array(SLOT_COUNT);
 
-  /** @param given inclusive ranges, ascending and disjoint: what the bootstrap record says that the shard was given. */
+  /** @param given the slots in the bootstrap record: inclusive ranges, ascending and disjoint. */
   constructor(given: readonly (readonly [number, number])[]) {
     this.#given = given.map(([first, last]) => ({ first, last, epoch: FIRST_EPOCH }));
     this.apply(null);
   }
 
-  /** Does it own all slots? */
+  /** Whether the shard owns all slots. */
   get isWhole(): boolean {
     return this.spans.length === 1 && this.spans[0][0] === 0 && this.spans[0][1] === SLOT_COUNT - 1;
   }
@@ -39,7 +39,7 @@ export class Ownership {
     return this.#owned[slot] === 1;
   }
 
-  /** Takes what the log says; null: nothing, up to where it was applied. */
+  /** Applies the slots from the log. Null means that no applied entry has set them. */
   apply(ranges: readonly SlotRange[] | null): void {
     this.logged = ranges !== null;
     this.ranges = ranges ?? this.#given;

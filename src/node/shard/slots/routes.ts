@@ -1,6 +1,6 @@
 /**
- * Where a slot is served that is not served here: by another shard, which gossip knows, or by this one's primary.
- * Makes the redirects of Redis Cluster, with the endpoint of the listener that the client came by.
+ * Builds Redis Cluster redirects for slots that this member does not serve: to another shard known from gossip, or to
+ * this shard's primary. A redirect names the endpoint of the listener that accepted the client.
  */
 import { endpointOf } from '#node/cluster/descriptor.ts';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
@@ -11,11 +11,11 @@ import type { Refusal } from '#node/session/host.ts';
 export interface RoutesOptions {
   readonly shard: string;
   readonly memberId: string;
-  /** Everybody's slots as gossip has them. */
+  /** The slots of all shards, from gossip. */
   readonly map: SlotMap;
   /** memberId of this shard's leader, '' when unknown. */
   readonly leader: () => string;
-  /** This member knows what its shard owns. */
+  /** This member has caught up, so it knows which slots its shard owns. */
   readonly isInformed: () => boolean;
 }
 
@@ -37,16 +37,16 @@ export class Routes {
     const { map, shard, memberId, leader } = this.#options;
     const descriptor = map.ownerOf(slot);
     if (descriptor === null) return UNBOUND;
-    // the log here is behind what gossip knows of this shard, or ahead of it: nobody is sent to where he is
+    // This member's log and gossip may disagree about this shard. Never redirect a client to this same member.
     const primary = descriptor.shard === shard ? leader() : descriptor.primary;
     if (primary === memberId) return UNBOUND;
-    // the slot may be this shard's by what is still to be read of the log: whoever is sent on would come back
+    // Unapplied entries may assign the slot to this shard, in which case the client would be redirected back.
     if (descriptor.shard !== shard && !this.#options.isInformed()) return NO_PRIMARY;
     return moved(descriptor, primary, listener) ?? NO_PRIMARY;
   }
 }
 
-/** The host asks again when that may have changed. */
+/** Parks the command. The host retries it when the situation may have changed. */
 export const PARK: Refusal = { kind: 'park' };
 const UNBOUND: Refusal = { kind: 'error', line: ERRORS.clusterDownUnbound };
 const NO_PRIMARY: Refusal = { kind: 'error', line: ERRORS.clusterDownPrimaryUnknown };

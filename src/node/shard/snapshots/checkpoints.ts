@@ -1,10 +1,10 @@
 /**
- * When the shard makes snapshots, and what its log and keyspace do with them. The primary decides: a checkpoint entry
- * says at which index, a digest entry what the keyspace was there; so all members have files of the same indexes,
- * and find out when one of them has parted.
+ * Decides when the shard takes snapshots, and connects snapshots to the log and the keyspace. The primary logs a
+ * checkpoint entry, which fixes the snapshot's index, and then a digest entry with the hash of its keyspace at that
+ * index. All members therefore have snapshots at the same indexes and can detect divergence.
  *
- * Invariant: when a walk begins the keyspace is exactly what it is after the checkpoint entry, and so are the settings
- * and the membership that go into the file's head.
+ * Invariant: when a snapshot scan begins, the keyspace is exactly as of the checkpoint entry. So are the settings and
+ * the membership in the file's header.
  */
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
@@ -28,39 +28,45 @@ import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 
 const NO_PAYLOAD = new Uint8Array(0);
-/** Room for what is logged while a file is made: so many least logs of a checkpoint, or this part of the disk. */
+/**
+ * The free space needed for the log that grows while a snapshot is written: this multiple of the minimum checkpoint
+ * interval (in log bytes), but at most this fraction of the disk.
+ */
 const ROOM = 4;
 const MOST_ROOM = 1 / 8;
-/** A rest ends with so many least logs of a checkpoint, or with this part of the room that the fullest voter has. */
+/**
+ * The pause between snapshots ends early when the log reaches this multiple of the minimum checkpoint interval, or this
+ * fraction of the free space on the fullest voter.
+ */
 const RESTED_LOGS = 8;
 const RESTED_ROOM = 1 / 8;
 
-/** What the member tells and does. */
+/** The part of the member that checkpoints use. */
 export interface CheckpointOwner {
   readonly settings: Settings | null;
-  /** What the log, and so a snapshot, may hold. */
+  /** The format level that the log, and therefore a snapshot, may use. */
   readonly formatLevel: number;
-  /** It executes commands. */
+  /** The member is the primary and runs commands. */
   readonly serves: boolean;
-  /** Was level with its leader once since start. */
+  /** The member has caught up with its leader at least once since startup. */
   readonly caughtUpOnce: boolean;
-  /** It has executed more than is committed. */
+  /** The member has executed effects that are not committed. */
   readonly ahead: boolean;
-  /** Some entry that is not of effects is proposed and not applied. */
+  /** An entry other than an effects entry is proposed but not applied. */
   readonly proposing: boolean;
-  /** What a snapshot says of slots that moved. */
+  /** The slot migration state to store in a snapshot. */
   readonly moves: Uint8Array;
-  /** Keys lie aside that are to be in no snapshot. */
+  /** A slot import has staged keys that must not be in a snapshot. */
   readonly holdsCheckpoint: boolean;
   /** Bytes of log after which the next checkpoint is due. */
   readonly checkpointBytes: number;
-  /** No checkpoint comes after less log, but one that somebody asks for. */
+  /** The minimum bytes of log between checkpoints, except for requested ones. */
   readonly leastCheckpointBytes: number;
-  /** For so long after the last snapshot the next may wait, though there is log enough. */
+  /** The next checkpoint may be delayed for this long after the last snapshot, even if the log is large enough. */
   readonly checkpointRestMs: number;
-  /** The disk is about to have no room for writes. */
+  /** The disk is almost too full for writes. */
   readonly spaceIsShort: boolean;
-  /** Proposes what was executed; false when some of it was not taken. */
+  /** Proposes the open batch. Returns false if some effects were not accepted. */
   closeBatch(): boolean;
 }
 
@@ -80,9 +86,9 @@ export class Checkpoints {
   readonly snapshots: Snapshots;
   readonly #owner: CheckpointOwner;
   readonly #parts: CheckpointParts;
-  /** A file that covers this entry was asked for. */
+  /** A snapshot that covers this log index has been requested. */
   #owedIndex = 0;
-  /** Where the last digest was proposed. */
+  /** The checkpoint index and the term of the last digest proposal. */
   #digestIndex = 0;
   #digestTerm = 0;
 
@@ -113,27 +119,31 @@ export class Checkpoints {
   }
 
   /**
-   * A file that covers the entry at `index` is wanted, however short the log is. A primary after this one does not know
-   * of it: who waits in vain asks again.
+   * Requests a snapshot that covers the entry at `index`, however short the log is. The request does not survive a
+   * failover, so the caller must repeat it if no snapshot appears.
    */
   owe(index: number): void {
     this.#owedIndex = index;
   }
 
-  /** The checkpoint entry at `index` is applied, the last one so far. */
+  /** Called when the checkpoint entry at `index` is the last applied entry. */
   applied(index: number, term: number): void {
     const { caughtUpOnce, ahead } = this.#owner;
-    // what was logged before this start is not worth a file; whoever led and executed more is past the entry
+    // Skip checkpoints that are replayed at startup, and those that the keyspace has already passed because this member
+    // executed later commands as primary.
     if (!caughtUpOnce || ahead) return;
     const { shardTimeMs, membership, configIndex } = this.#parts.applier;
     this.#begin(index, term, shardTimeMs, configIndex, membership);
   }
 
-  /** Reads the file of `index`, the newest when absent; null when the log reaches back to its first entry. */
+  /**
+   * Returns a loader for the snapshot at `index` (by default the newest); null if there is none and the log is
+   * complete.
+   */
   restore(index = this.snapshots.newest?.index ?? 0): Restore | null {
     const { keyspace, ports } = this.#parts;
     const file = ports.snapshots.files.find((candidate) => candidate.index === index) ?? null;
-    invariant(file !== null || index === 0, 'the snapshot that the log begins after is there');
+    invariant(file !== null || index === 0, 'the snapshot that precedes the log exists');
     return file === null ? null : new Restore(ports.snapshots, file, keyspace);
   }
 
@@ -159,7 +169,7 @@ export class Checkpoints {
     };
   }
 
-  /** What is offered to others is the newest file that is left. */
+  /** After a snapshot is lost, makes Raft offer the newest remaining readable one. */
   #fallBack(): void {
     const { raft, ports } = this.#parts;
     const { snapshots: files, events } = ports;
@@ -175,7 +185,7 @@ export class Checkpoints {
     }
   }
 
-  /** Others that may have a file: those that make files, but the leader last of them, then those that only fetch. */
+  /** Returns the other voters in the order in which to ask for a snapshot: data followers, the leader, log members. */
   #holders(): readonly string[] {
     const { raft, identity } = this.#parts;
     const { id, leaderId, membership } = raft;
@@ -187,29 +197,29 @@ export class Checkpoints {
     return others.sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The log goes on after a snapshot that was fetched, and so does the keyspace. */
+  /** Restarts the log and the keyspace from a fetched snapshot. */
   #install(meta: SnapshotMeta): void {
     const { raft, applier, ports } = this.#parts;
     if (!raft.install(meta, ports.clock.monotonicMs())) {
-      // the log has overtaken it: it is a file like those that are made here
+      // The log has passed this snapshot in the meantime, so treat it like a local one.
       if (meta.index <= raft.commitIndex) raft.snapshotTaken(meta);
       return;
     }
-    this.snapshots.abandon('another was installed');
+    this.snapshots.abandon('a snapshot from another member was installed');
     applier.begin(meta.index, this.restore(meta.index));
     ports.events.snapshotInstalled(meta.index);
     ports.wakeAtOnce();
   }
 
   /**
-   * The log leaves room for the next file, as far as the older ones do not make it. Without a file no log could be
-   * dropped, and writes would be refused for good.
+   * The disk space to reserve for the next snapshot, less what deleting older ones frees. Without a new snapshot the
+   * log could not be compacted, and writes would be refused permanently.
    */
   get #heldBytes(): number {
     return Math.max(0, this.#nextBytes - this.snapshots.olderBytes);
   }
 
-  /** What the next file still takes, at most. */
+  /** An upper bound for the bytes that the next snapshot still needs. */
   get #nextBytes(): number {
     const { applier, keyspace } = this.#parts;
     const { newest, madeBytes } = this.snapshots;
@@ -222,12 +232,12 @@ export class Checkpoints {
     return freeBytes + this.#heldBytes < this.#nextBytes + this.#roomBytes;
   }
 
-  /** On a small volume checkpoints come sooner: while there is room for what is logged until the file is made. */
+  /** Free space is low, so checkpoints come earlier, while the log can still grow until the snapshot is complete. */
   get #isShort(): boolean {
     return this.#logIsShort || this.#parts.raft.majorityFreeBytes() < this.#roomBytes;
   }
 
-  /** On the own disk. */
+  /** Free space is low on this member's own disk. */
   get #logIsShort(): boolean {
     return this.#parts.ports.disk.freeBytes < this.#roomBytes;
   }
@@ -237,7 +247,7 @@ export class Checkpoints {
     return Math.min(ROOM * this.#owner.leastCheckpointBytes, MOST_ROOM * totalBytes);
   }
 
-  /** The next is to be proposed as soon as that is possible. */
+  /** The next checkpoint should be proposed as soon as possible. */
   get isDue(): boolean {
     if (this.snapshots.making) return false;
     const isOwed = this.#owedIndex > this.snapshots.confirmedIndex;
@@ -248,7 +258,10 @@ export class Checkpoints {
     return bytesSinceCheckpoint >= leastCheckpointBytes && this.#isShort;
   }
 
-  /** Who writes fast to a small keyspace would have one snapshot follow the other, each of the same keys. */
+  /**
+   * Whether to delay the next checkpoint. Heavy writes to a small keyspace would otherwise cause back-to-back
+   * snapshots.
+   */
   get #rests(): boolean {
     const { applier, raft, ports } = this.#parts;
     const { checkpointRestMs, leastCheckpointBytes } = this.#owner;
@@ -289,7 +302,7 @@ export class Checkpoints {
     });
   }
 
-  /** Also what a primary before this one has not logged any more. */
+  /** Proposes the digest of a finished scan, including one that a previous primary did not log. */
   #proposeDigest(nowMs: number): void {
     const digest = this.snapshots.unconfirmed;
     if (digest === null) return;

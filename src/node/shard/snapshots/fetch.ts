@@ -1,12 +1,12 @@
 /**
- * Fetching a snapshot file from another member, piece by piece: a log member for its truncation, a member that is
- * too far behind for the leader's log, for its keyspace. What comes is checked as it comes; the file counts when
- * it is whole, right and durable.
+ * Fetches a snapshot file from another member in chunks. A log member needs it to compact its log, and a member that is
+ * behind the leader's log needs it for its keyspace. Chunks are verified as they arrive, and the file is published only
+ * when it is complete, valid and durable.
  *
- * One piece is asked for at a time, again when it does not come, and from another member, from the start, when one
- * has no such file, is silent or sends what is wrong (the files of two members hold the same, in another order). When
- * all were asked it is given up: who wants it will hear of a newer one. A fetch that nobody waits for takes turns with
- * whatever else its machines have to do.
+ * One chunk is requested at a time, and requested again on a timeout. If the source lacks the file, stops responding or
+ * sends corrupt data, the fetch restarts from offset 0 at the next member, because members store the same keys in
+ * different orders. After all members have failed, the fetch is abandoned; the caller will learn of a newer snapshot. A
+ * background fetch is paced, to leave capacity for other work.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
@@ -20,13 +20,13 @@ import {
 import { encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
 /**
- * Bytes of a piece; with one on its way at a time this bounds the speed by distance. Not so many that whoever sends it
- * serves nobody for long, or that buffers on its way are made anew for each.
+ * The chunk size. With one chunk in flight, it bounds the throughput per round trip. It is small enough that the sender
+ * does not stall its clients and that network buffers are reused.
  */
 const PIECE_BYTES = 256 << 10;
-/** Received and not on disk yet, above which no more is asked for. */
+/** No chunk is requested while more than this is received but not written. */
 const MAX_PENDING_BYTES = 8 << 20;
-/** How long a piece is waited for, and how often, before another member is asked. */
+/** The timeout for a chunk, and the number of attempts before the next member is tried. */
 const PIECE_TIMEOUT_MS = 1000;
 const TRIES = 5;
 
@@ -37,7 +37,7 @@ export interface FetchPorts {
   readonly peers: Peers;
 }
 
-/** A file that has come whole and is durable now. */
+/** A file that was fetched completely and is durable. */
 export interface Fetched {
   readonly head: SnapshotHead;
   readonly sizeBytes: number;
@@ -46,20 +46,20 @@ export interface Fetched {
 
 export class SnapshotFetch {
   readonly index: number;
-  /** When the last piece came. */
+  /** The time at which the last chunk arrived. */
   progressMs: number;
-  /** Before a piece is asked for it rests for as long as the last one took. */
+  /** Before each request, the fetch pauses for as long as the previous chunk took. */
   paced: boolean;
   readonly #sources: () => readonly string[];
   readonly #ports: FetchPorts;
   readonly #done: (fetched: Fetched | null, reason: string) => void;
   readonly #frame = new ByteWriter(64);
   #source = '';
-  /** The place of the source among those there are. */
+  /** The position of the current source in the list of sources. */
   #sourceNumber = -1;
   #tries = 0;
   #askedMs = -Infinity;
-  /** Rests until then. */
+  /** A paced fetch pauses until this time. */
   #restsUntilMs = -Infinity;
   #waiting = false;
   #offset = 0;
@@ -68,10 +68,10 @@ export class SnapshotFetch {
   #publishing = false;
 
   /**
-   * @param index of the file
-   * @param sources memberIds that may have it, the likeliest first; asked anew each time
-   * @param paced see {@link paced}
-   * @param done called once: with the file, or with null and the reason
+   * @param index the log index of the snapshot.
+   * @param sources returns the memberIds that may have it, most likely first; called for each change of source.
+   * @param paced see {@link paced}.
+   * @param done called once, with the file or with null and the reason.
    */
   constructor(
     index: number,
@@ -126,12 +126,12 @@ export class SnapshotFetch {
     this.#askedMs = nowMs;
   }
 
-  /** Turns to the next member; gives up, and says false, when all were tried. */
+  /** Restarts at the next member. If all have been tried, abandons the fetch and returns false. */
   #startOver(): boolean {
     const sources = this.#sources();
     if (++this.#sourceNumber >= sources.length) {
       this.abandon();
-      this.#done(null, 'no member has it');
+      this.#done(null, 'no member could provide the snapshot');
       return false;
     }
     this.#source = sources[this.#sourceNumber];
@@ -149,7 +149,7 @@ export class SnapshotFetch {
     this.#waiting = false;
     this.#tries = 0;
     this.progressMs = nowMs;
-    // never 0: the next tick at the earliest
+    // The pause is never 0, so the next request is sent at the next tick at the earliest.
     this.#restsUntilMs = nowMs + Math.max(1, nowMs - this.#askedMs);
     try {
       reader.push(piece.bytes);

@@ -1,8 +1,8 @@
 /**
- * What members say to each other about snapshot files: one asks for a piece, the other answers with it, or that it
- * has no such file. Nothing is kept about it: whoever asks repeats what was lost.
+ * Encodes the frames with which members transfer snapshot files. One member requests a chunk (piece), and the other
+ * returns it or reports that it lacks the file. The protocol is stateless: the requester repeats lost requests.
  *
- *   request: [1][index u53][offset u53][most bytes u32]
+ *   request: [1][index u53][offset u53][max bytes u32]
  *   piece:   [2][index u53][offset u53][term u53][file size u53][bytes]
  *   absent:  [3][index u53]
  */
@@ -25,7 +25,7 @@ export type SnapshotFrame =
       readonly offset: number;
       readonly term: number;
       readonly sizeBytes: number;
-      /** Part of the frame that was decoded. */
+      /** A view of the decoded frame, not a copy. */
       readonly bytes: Uint8Array;
     }
   | { readonly type: 'absent'; readonly index: number };
@@ -53,7 +53,7 @@ export function encodeSnapshotFrame(frame: SnapshotFrame, into: ByteWriter): voi
   }
 }
 
-/** Throws a `TruncatedError` or RangeError on bytes that are no such frame. */
+/** Throws a `TruncatedError` or a `RangeError` if the bytes are not a valid frame. */
 export function decodeSnapshotFrame(bytes: Uint8Array): SnapshotFrame {
   const reader = new ByteReader(bytes);
   const type = reader.uint8();
@@ -61,7 +61,7 @@ export function decodeSnapshotFrame(bytes: Uint8Array): SnapshotFrame {
   if (type === ABSENT) return { type: 'absent', index };
   const offset = reader.uint53();
   if (type === REQUEST) return { type: 'request', index, offset, maxBytes: reader.uint32() };
-  if (type !== PIECE) throw new RangeError(`no snapshot frame has type ${type}`);
+  if (type !== PIECE) throw new RangeError(`unknown snapshot frame type ${type}`);
   const term = reader.uint53();
   const sizeBytes = reader.uint53();
   return { type: 'piece', index, offset, term, sizeBytes, bytes: bytes.subarray(reader.at) };

@@ -1,4 +1,4 @@
-/** Reading a snapshot file into the keyspace, in slices, so that the member goes on following and voting meanwhile. */
+/** Loads a snapshot file into the keyspace in slices, so that the member can keep replicating and voting meanwhile. */
 import { invariant } from '#base/invariant.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
@@ -6,7 +6,7 @@ import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { readSnapshotHead, SnapshotReader } from '#node/snapshot/reader.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
 
-/** Read and applied in one go: about three milliseconds of small keys. */
+/** The bytes loaded in one step: about three milliseconds for small keys. */
 const SLICE_BYTES = 256 << 10;
 
 export class Restore {
@@ -16,7 +16,9 @@ export class Restore {
   #reader: SnapshotReader | null = null;
   #offset = 0;
 
-  /** @param keyspace a replica's, empty at the first step; null on a log member, which needs the head alone. */
+  /**
+   * @param keyspace a replica's keyspace, empty at the first step; null on a log member, which needs only the header.
+   */
   constructor(files: SnapshotFiles, file: SnapshotFile, keyspace: Keyspace | null) {
     this.#files = files;
     this.file = file;
@@ -24,8 +26,8 @@ export class Restore {
   }
 
   /**
-   * Reads a slice; the file's head when that was the last. Throws SNAPSHOT_CORRUPT or the disk's error: the keyspace
-   * then holds a part of it.
+   * Loads one slice. Returns the file's header after the last slice, and null before. Throws SNAPSHOT_CORRUPT or a disk
+   * error, in which case the keyspace is partially loaded.
    */
   step(): SnapshotHead | null {
     const { file } = this;
@@ -41,8 +43,7 @@ export class Restore {
 }
 
 /**
- * What Raft is told of the newest file at the start; null when there is none. Throws SNAPSHOT_CORRUPT or the disk's
- * error.
+ * Returns the metadata of the newest snapshot for Raft; null if there is none. Throws SNAPSHOT_CORRUPT or a disk error.
  */
 export function newestSnapshot(files: Pick<SnapshotFiles, 'files' | 'read'>): SnapshotMeta | null {
   const file = files.files.at(-1);
@@ -51,7 +52,7 @@ export function newestSnapshot(files: Pick<SnapshotFiles, 'files' | 'read'>): Sn
   let head: SnapshotHead | null = null;
   for (let bytes = SLICE_BYTES; head === null; bytes *= 2) {
     head = readSnapshotHead(files.read(index, 0, bytes));
-    invariant(head !== null || bytes < sizeBytes, 'a file has a head');
+    invariant(head !== null || bytes < sizeBytes, 'a snapshot file has a header');
   }
   return { index, term, configIndex: head.configIndex, membership: head.membership, sizeBytes };
 }

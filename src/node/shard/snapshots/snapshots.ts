@@ -1,16 +1,17 @@
 /**
- * The snapshot files of one member: made from its own keyspace at the shard's checkpoints, or fetched from another
- * member; and what may be dropped because of them (docs/internals/snapshots-and-backups.md).
+ * Manages a member's snapshot files. It creates them from the keyspace at the shard's checkpoints or fetches them from
+ * another member, and it deletes the older files and log entries that they replace
+ * (docs/internals/snapshots-and-backups.md).
  *
- *   checkpoint entry → walk in slices → written, unnamed → digest entry committed and equal → named, durable
- *   log members:                                           digest entry committed → fetched, checked, named
+ *   data members: checkpoint entry → scan in slices → temporary file → digest committed and equal → published
+ *   log members:  digest committed → fetched → verified → published
  *
  * Invariants:
- * - a file gets its name only when the entry that it covers is committed, and on this member's disk, and its
- *   content is what the shard's leader found there;
- * - the log is dropped only up to the older of two durable files of this member's own; what another member
- *   reads from a file keeps it, and the log after it;
- * - a walk ends with the state that it is of: at a step-down, and when the keyspace is read anew.
+ * - A file is published only when the entry that it covers is committed and on this member's disk, and its content
+ *   matches the leader's at that entry.
+ * - The log is compacted only up to the older of this member's two durable files. A file that another member is reading
+ *   is kept, together with the log after it.
+ * - A scan is abandoned when its state becomes invalid: at a step-down, and when the keyspace is rebuilt.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
@@ -26,23 +27,23 @@ import type { Readership } from '#node/shard/replication/format-negotiation.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
-/** A walk goes on for so long in one tick, and at most over so many records. */
+/** The time and record limits of the scan in one tick. */
 const WALK_SLICE_MS = 2;
 const WALK_RECORDS = 256;
 const WALK_RECORDS_IN_TICK = 20_000;
-/** Bytes made and not on disk yet, above which the walk waits. */
+/** The scan pauses while more than this is encoded but not written. */
 const MAX_PENDING_BYTES = 4 << 20;
 /** How long a file is kept after another member last read from it. */
 const READ_LATELY_MS = 10_000;
-/** The same for who reads from outside of the cluster; he needs no log, only the file. */
+/** The same for a reader outside the cluster, such as a backup job. It needs only the file, not the log. */
 const HELD_MS = 60_000;
-/** A fetch that got nothing for so long gives way to that of another file. */
+/** A fetch without progress for this long can be replaced by a fetch of another file. */
 const FETCH_STUCK_MS = 5000;
-/** How long a log member waits for others to give a file its name, and before it tries again when none had it. */
+/** How long a log member waits for others to publish a file, and before it retries a failed fetch. */
 const FETCH_PAUSE_MS = 500;
 const KEPT_FILES = 2;
 
-/** What a snapshot needs to know of the state that it is of. */
+/** The header fields that describe the state at a checkpoint. */
 export type CheckpointHead = Omit<SnapshotHead, 'clusterId' | 'shard' | 'libraries'>;
 
 export interface SnapshotsOptions {
@@ -54,15 +55,15 @@ export interface SnapshotsOptions {
   readonly files: SnapshotFiles;
   readonly peers: Peers;
   readonly readership: Readership;
-  /** Entries up to here are on this member's disk, and so is the term in which they are known to be committed. */
+  /** Entries up to this index are on this member's disk, as is the term in which they are known to be committed. */
   readonly settledIndex: () => number;
-  /** The disk has little room left: files are kept for nobody outside of the cluster. */
+  /** Disk space is low, so no files are kept for readers outside the cluster. */
   readonly spaceIsShort: () => boolean;
-  /** The disk has no room for a third file. */
+  /** The disk has no space for a third file. */
   readonly holdsTwo: () => boolean;
-  /** The log will soon have no room, so that less of it is kept. */
+  /** The log will soon run out of space, so less of it is kept. */
   readonly logIsShort: () => boolean;
-  /** The keyspace differs from the primary's: the next file is fetched, not made. */
+  /** The keyspace differs from the primary's, so the next file is fetched instead of created. */
   readonly keyspaceDiffers: () => boolean;
 }
 
@@ -71,24 +72,26 @@ export interface SnapshotsEvents {
   sources(): readonly string[];
   /** A new file is durable, the newest of this member's. */
   taken(meta: SnapshotMeta): void;
-  /** What a leader offered is here: the log may begin anew after it. */
+  /** The snapshot that the leader offered is available, and the log can restart after it. */
   fetched(meta: SnapshotMeta): void;
-  /** Up to here the log is needed neither by Raft, which has a newer file, nor to bring the keyspace up to date. */
+  /**
+   * The index up to which the log is needed neither by Raft, which has a newer snapshot, nor to update the keyspace.
+   */
   droppable(): number;
   /** Entries up to `index` are to be dropped. */
   compact(index: number): void;
   started(index: number): void;
   published(file: SnapshotFile, tookMs: number): void;
   discarded(index: number, reason: string): void;
-  /** A file of this member cannot be read any more, and is gone. */
+  /** A local file became unreadable and was deleted. */
   damaged(): void;
-  /** What this member holds, or was sent, is not what the primary had at the same entry. */
+  /** This member's keyspace, or a fetched file, differs from the primary's data at the same entry. */
   differs(index: number): void;
   /** The digest of this member's own keyspace at a checkpoint was compared with the committed one. */
   compared(index: number, isEqual: boolean): void;
 }
 
-/** A snapshot of the own keyspace in the making. */
+/** A snapshot that is being created from this member's keyspace. */
 interface Making {
   readonly head: CheckpointHead;
   readonly writer: SnapshotWriter;
@@ -107,18 +110,18 @@ export class Snapshots {
   /** The newest digest that was committed. */
   #digest: CheckpointDigest = { index: 0, digest: '' };
   #fetch: SnapshotFetch | null = null;
-  /** When a log member may ask for the file of the digest. */
+  /** The earliest time at which a log member may fetch the file for that digest. */
   #fetchAtMs = -Infinity;
-  /** By memberId: what it is fetching from here, and when it last asked. */
+  /** By memberId: the file that the member is fetching from this one, and the time of its last request. */
   readonly #readers = new Map<string, { readonly index: number; readonly askedMs: number }>();
-  /** By index of a file: until when it is kept for who reads it from outside of the cluster. */
+  /** By snapshot index: the time until which the file is kept for a reader outside the cluster. */
   readonly #heldUntilMs = new Map<number, number>();
-  /** Wall-clock time of the newest file made here since start, in seconds since the epoch; 0 for none. */
+  /** The wall-clock time of the last snapshot created since startup, in seconds since the epoch; 0 for none. */
   lastMadeSeconds = 0;
-  /** The same by the monotonic clock, in milliseconds, and how long it took. */
+  /** The same in monotonic milliseconds, and the duration of that snapshot. */
   lastMadeMs = 0;
   lastTookMs = 0;
-  /** Files, of its own or fetched, that were not what the primary had. */
+  /** The number of created or fetched snapshots whose digest differed from the primary's. */
   mismatches = 0;
 
   constructor(options: SnapshotsOptions, events: SnapshotsEvents) {
@@ -126,27 +129,27 @@ export class Snapshots {
     this.#events = events;
   }
 
-  /** A walk is under way, or has ended and waits for its digest. */
+  /** A scan is in progress, or has finished and waits for its digest. */
   get making(): boolean {
     return this.#making !== null;
   }
 
-  /** A walk is under way. */
+  /** A scan is in progress. */
   get walking(): boolean {
     return this.#making?.state === 'walking';
   }
 
-  /** A file is on its way here; ticks ask for its pieces. */
+  /** A fetch is in progress; ticks request its chunks. */
   get fetching(): boolean {
     return this.#fetch !== null;
   }
 
-  /** Files that are whole and durable, ascending by index. */
+  /** The published files, in ascending order of index. */
   get files(): readonly SnapshotFile[] {
     return this.#options.files.files;
   }
 
-  /** The newest checkpoint of which every member knows by now what its file has to hold. */
+  /** The index of the newest checkpoint whose digest is committed. */
   get confirmedIndex(): number {
     return this.#digest.index;
   }
@@ -155,31 +158,31 @@ export class Snapshots {
     return this.#options.files.files.at(-1) ?? null;
   }
 
-  /** Of the files that can give way to the next. */
+  /** The total size of all files except the newest, which can be deleted to make space for the next. */
   get olderBytes(): number {
     return this.files.slice(0, -1).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
-  /** Of the file in the making. */
+  /** The current size of the file that is being created. */
   get madeBytes(): number {
     return this.#making?.sizeBytes() ?? 0;
   }
 
-  /** The digest of a walk that is over, to be logged by who leads; null when there is none that is not known. */
+  /** The digest of a finished scan, which the leader must log; null if no scan waits for confirmation. */
   get unconfirmed(): CheckpointDigest | null {
     const making = this.#making;
     if (making?.state !== 'walked') return null;
     return { index: making.head.index, digest: making.writer.digest };
   }
 
-  /** The keyspace is what it is after the checkpoint entry `head.index`: a snapshot of it begins. */
+  /** Starts a snapshot. The keyspace must be exactly as of the checkpoint entry `head.index`. */
   begin(head: CheckpointHead): void {
     const { keyspace, files, clock, clusterId, shard } = this.#options;
     if (keyspace === null || this.#making?.head.index === head.index) return;
     if (this.#options.keyspaceDiffers()) return;
-    // one that is walking goes on; one that nobody confirmed gives way
+    // A snapshot that is being scanned or published continues. One that was never confirmed is replaced.
     if (this.#making !== null && this.#making.state !== 'walked') return;
-    this.#abandonMaking('a later checkpoint');
+    this.#abandonMaking('superseded by a later checkpoint');
     this.#makeRoom();
     const sink = files.create(head.index, head.term);
     let sizeBytes = 0;
@@ -204,12 +207,12 @@ export class Snapshots {
   /** A digest entry is committed. */
   confirmed(digest: CheckpointDigest): void {
     if (digest.index < this.#digest.index) return;
-    // of those that it lacks the first is waited for: others must not come so often that it never asks
+    // Only the first missing file sets the delay. Otherwise frequent checkpoints could postpone the fetch forever.
     if (!this.#lacksFile) this.#fetchAtMs = this.#options.clock.monotonicMs() + FETCH_PAUSE_MS;
     this.#digest = digest;
   }
 
-  /** The file of `index`, which somebody outside of the cluster reads: it stays for a while. Null when it is gone. */
+  /** Keeps the file at `index` for a while, for a reader outside the cluster. Returns null if it no longer exists. */
   hold(index: number): SnapshotFile | null {
     const file = this.files.find((candidate) => candidate.index === index) ?? null;
     const untilMs = this.#options.clock.monotonicMs() + HELD_MS;
@@ -217,14 +220,14 @@ export class Snapshots {
     return file;
   }
 
-  /** The file of `index` cannot be read any more. */
+  /** Deletes the file at `index`, which has become unreadable. */
   lose(index: number, reason: string): void {
     this.#events.discarded(index, reason);
     this.#options.files.remove(index);
     this.#events.damaged();
   }
 
-  /** A leader offers this file, because its log does not reach back to where this member's ends. */
+  /** Obtains a snapshot that the leader offers because it no longer has the entries that this member needs. */
   want(meta: SnapshotMeta, from: string, nowMs: number): void {
     const own = this.#options.files.files.find(({ index }) => index === meta.index);
     if (own !== undefined && own.term === meta.term) {
@@ -249,7 +252,7 @@ export class Snapshots {
     else this.#fetch?.receive(from, frame, nowMs);
   }
 
-  /** What was executed may not be what the log holds: the snapshot in the making is given up. */
+  /** Abandons the snapshot in progress, because the keyspace may no longer match the log. */
   abandon(reason: string): void {
     if (this.#making !== null && this.#making.state !== 'publishing') this.#abandonMaking(reason);
   }
@@ -257,7 +260,7 @@ export class Snapshots {
   #walk(making: Making): void {
     const { clock } = this.#options;
     if (making.writer.abandoned) {
-      this.#abandonMaking('what was walked was taken back');
+      this.#abandonMaking('changes in the scanned keys were undone');
       return;
     }
     const ticks = this.#missed.take(clock.monotonicMs());
@@ -274,12 +277,12 @@ export class Snapshots {
     this.#missed.leftOver(clock.monotonicMs());
   }
 
-  /** There is a newer file than this member's newest. */
+  /** A confirmed snapshot exists that is newer than this member's newest. */
   get #lacksFile(): boolean {
     return this.#digest.index > (this.newest?.index ?? 0);
   }
 
-  /** What the primary found at a checkpoint that is on this disk is known. */
+  /** Publishes or fetches the snapshot for the committed digest. Its checkpoint must be on this member's disk. */
   #useDigest(nowMs: number): void {
     this.#publishIfConfirmed();
     const makesFiles = this.#options.keyspace !== null && !this.#options.keyspaceDiffers();
@@ -295,7 +298,7 @@ export class Snapshots {
       this.mismatches++;
       this.#events.differs(making.head.index);
       this.#events.compared(making.head.index, false);
-      this.#abandonMaking('it differs');
+      this.#abandonMaking("its digest differs from the primary's");
       return;
     }
     this.#events.compared(making.head.index, true);
@@ -371,12 +374,12 @@ export class Snapshots {
     this.#retain();
   }
 
-  /** On a small volume the older file gives way before the next is made. */
+  /** On a small volume, deletes the older file before the next one is created. */
   #makeRoom(): void {
     if (this.#options.holdsTwo()) this.#retain(1);
   }
 
-  /** Drops what the newest files make needless. */
+  /** Deletes the files and log entries that the newest `count` files make unnecessary. */
   #retain(count = this.#options.logIsShort() ? 1 : KEPT_FILES): void {
     const { files } = this.#options;
     const all = files.files;
@@ -397,7 +400,7 @@ export class Snapshots {
     }
   }
 
-  /** Of files that were held for who is outside of the cluster, and need be no more. */
+  /** Releases the expired holds of readers outside the cluster, or all holds if disk space is low. */
   #letGo(nowMs: number): void {
     const all = this.#options.spaceIsShort();
     for (const [index, untilMs] of this.#heldUntilMs) {
@@ -415,7 +418,7 @@ export class Snapshots {
     const { files, peers, readership } = this.#options;
     const file = files.files.find((candidate) => candidate.index === index);
     let bytes = file === undefined ? null : this.#read(file, offset, maxBytes);
-    // version 1 is what members of format level 0 read, and so on; who is refused the beginning asks for no more
+    // Snapshot version N requires format level N - 1. A member that is refused the first chunk requests no more.
     if (bytes !== null && offset === 0 && !readership.reads(from, readVersion(bytes) - 1))
       bytes = null;
     const frame = this.#frame;
@@ -431,7 +434,7 @@ export class Snapshots {
     peers.send(from, PEER_FRAME_SNAPSHOT, frame.written);
   }
 
-  /** Null when there is nothing, or nothing right, at `offset`. */
+  /** Returns null if `offset` is past the end or the file is unreadable. */
   #read({ index, sizeBytes }: SnapshotFile, offset: number, maxBytes: number): Uint8Array | null {
     if (offset >= sizeBytes) return null;
     try {
