@@ -211,7 +211,7 @@ const clients: Row = {
       'Error replies',
       'ops',
       { '{{code}}': `sum by (code) (${rate('errors_total')})` },
-      'Error replies by prefix. OOM: the memory is full. NOREPLICAS: there is no majority, or a disk is full. MOVED is a normal redirect.',
+      'Error replies by prefix. OOM: the memory or the disks are full. NOREPLICAS: writes cannot reach a majority. MOVED is a normal redirect.',
     ),
     graph(
       'Connections',
