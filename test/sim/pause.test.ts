@@ -1,4 +1,7 @@
-/** CLIENT PAUSE WRITE, like the last step of a slot migration, holds back everything that may change a key. */
+/**
+ * Tests that CLIENT PAUSE WRITE, like the last step of a slot migration, holds back every command that may change a
+ * key.
+ */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';

@@ -1,13 +1,13 @@
 /**
- * Plants a bug: a module loader hook changes the source text of one file as it is loaded, before its types are
- * stripped. So what ships has no switches for tests.
+ * Plants a mutant (a deliberate bug). A module loader hook patches the source text of a file as it is loaded, before
+ * its types are stripped. The shipped code therefore needs no test switches.
  */
 import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS, type Mutant } from './mutants.ts';
 
-/** From now on the files that `mutant` changes are loaded with its bug. */
+/** Applies the patches of the named mutant to all files that are loaded from now on. */
 export function plant(name: string): void {
   plantPatches(mutantCalled(name));
 }
@@ -23,7 +23,7 @@ export function plantPatches(mutant: Mutant): void {
   });
 }
 
-/** The changed sources by URL; throws when a text is not found. */
+/** Returns the patched sources by URL. Throws if the text of a patch is not found. */
 export function patchedSources(name: string): ReadonlyMap<string, string> {
   return sourcesOf(mutantCalled(name));
 }
@@ -45,7 +45,9 @@ function sourcesOf(mutant: Mutant): ReadonlyMap<string, string> {
   return patched;
 }
 
-/** `find` must be in the text exactly once: else the program has changed and the mutant is to be written anew. */
+/**
+ * Applies one patch. `find` must occur exactly once; otherwise the code has changed and the mutant must be rewritten.
+ */
 export function substitute(
   { name }: Mutant,
   file: string,

@@ -1,26 +1,26 @@
-/** Runs seeds on threads. */
+/** Runs simulator seeds on a pool of worker threads. */
 import { Worker } from 'node:worker_threads';
 import type { RunResult } from './run.ts';
 import type { Order, WorkerData } from './worker.ts';
 
-/** Seeds that a thread gets at a time. */
+/** The number of seeds that a thread receives at a time. */
 const ORDER_SEEDS = 4;
-/** A seed takes a fraction of a second; one that takes so long goes round in circles. */
+/** A seed normally takes a fraction of a second. One that takes this long is in an endless loop. */
 const STUCK_MS = 120_000;
 
 export interface PoolOptions {
   readonly first: number;
   readonly seeds: number;
   readonly jobs: number;
-  /** '' for none. */
+  /** The name of the mutant, or '' for none. */
   readonly mutant: string;
   /** See {@link WorkerData.moves}. */
   readonly moves: boolean;
-  /** Told of each result; false ends the run. */
+  /** Called with each result. Return false to stop the run. */
   readonly onResult: (result: RunResult) => boolean;
 }
 
-/** Runs all seeds; resolves when all are done, or `onResult` has had enough. Rejects when a thread fails. */
+/** Runs all seeds. Resolves when they are done or `onResult` returns false. Rejects if a thread fails. */
 export async function runSeeds(options: PoolOptions): Promise<void> {
   const { first, seeds, jobs, mutant, moves, onResult } = options;
   let next = first;
@@ -41,7 +41,7 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
   await Promise.all(threads);
 }
 
-/** One thread, from its start to its end. */
+/** Runs one worker thread until no seeds are left. */
 function runThread(
   workerData: WorkerData,
   take: () => Order | null,

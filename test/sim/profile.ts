@@ -1,6 +1,6 @@
 /**
- * Profiles: what kind of shard, weather and load a seed gets. Each run has a part of the faults only, so that runs
- * differ.
+ * Derives a run's profile from its seed: the shard layout, the network and disk conditions, and the client load. Each
+ * run may use only a subset of the fault kinds, so that runs differ.
  */
 import type { Prng } from '#base/prng.ts';
 import { FORMAT_LEVEL } from '#node/raft/entry.ts';
@@ -26,15 +26,15 @@ export interface Profile {
     readonly duplicateChance: number;
   };
   readonly syncMs: readonly [number, number];
-  /** Wall clocks are set to other times now and then. */
+  /** If true, wall clocks occasionally jump. */
   readonly wallJumps: boolean;
-  /** How long faults happen. */
+  /** The length of the fault phase. */
   readonly faultMs: number;
   /** The longest wait between two faults. */
   readonly paceMs: number;
-  /** The part of the kinds of faults that this run has. */
+  /** The fraction of the fault kinds that this run uses. */
   readonly faultKinds: number;
-  /** How often the operator looks. */
+  /** The interval between operator reconciles. */
   readonly operatorMs: number;
 }
 
@@ -61,7 +61,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     maxInFlightBytes: one(random, [8 << 20, 2048]),
     leaderlessParkMs: one(random, [0, 600]),
     diskStallMs: one(random, [150, 1000]),
-    // many snapshots, so that whoever was away for a moment is sent one
+    // Frequent snapshots, so that a member that was briefly down needs one to catch up.
     snapshotLogBytes: one(random, [1 << 30, 1000, 3000, 10_000]),
     snapshotRestPercent: seed % 6 === 5 ? 400 : 0,
   };
@@ -80,7 +80,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     wallErrorMs: 10,
     maxBatchBytes: one(random, [1 << 20, 1 << 20, 400, 1000]),
     maxStallMs: one(random, [300, 2000]),
-    // some are in the middle of an upgrade: whoever starts again is of the newest version
+    // Some shards are in the middle of an upgrade. A member that restarts runs the newest version.
     formatLevel: seed % 4 === 2 ? 0 : FORMAT_LEVEL,
     database: seed % 8 === 5 ? 3 : 0,
     porters: seed % 7 === 3 || seed % 7 === 5,
@@ -114,7 +114,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
       [1, 8],
       [4, 20],
     ] as const),
-    // or machines are paused and their wall clocks are late from then on
+    // With `reads: log`, a suspension may also leave a wall clock behind.
     wallJumps: wallJumps || reads === 'log',
     faultMs: 2500 + random.below(1500),
     paceMs: one(random, [80, 160, 300]),

@@ -1,6 +1,6 @@
 /**
- * `reads: log` on a simulated shard: what it is for is a machine that was paused and none of whose clocks shows it, so
- * that its primary believes in a lease that is long over.
+ * Tests `reads: log` on a simulated shard. The option protects against a machine suspension that neither clock shows,
+ * after which the primary would rely on an expired lease.
  */
 import { expect, test } from 'vitest';
 import { pass } from './clients/ask.ts';
@@ -11,7 +11,10 @@ import { SimShard } from './parts/shard.ts';
 const SEEDS = 5;
 const PAUSE_MS = 1500;
 
-/** What a primary answers that was paused, cut off, while another one took a new value; undefined: nothing. */
+/**
+ * Suspends and isolates the primary while a new primary accepts a new value. Returns the old primary's reply to a read,
+ * or undefined if there is none.
+ */
 function readAfterPause(
   seed: number,
   reads: 'lease' | 'log',
@@ -49,7 +52,7 @@ test.each([
   ['one clock shows the pause', 'lease', false, 0],
   ['no clock shows it: the limit of leases', 'lease', true, SEEDS],
   ['no clock shows it, and reads wait for the log', 'log', true, 0],
-] as const)('old values after a pause: %s', (_, reads, wallStands, expected) => {
+] as const)('stale reads after a suspension: %s', (_, reads, wallStands, expected) => {
   let old = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     if (readAfterPause(seed, reads, wallStands) === 'old') old++;
@@ -75,7 +78,7 @@ test('reads: log: a read waits for an entry on a majority of disks, and needs no
   expect(client.replies).toEqual([null, null, 'PONG']);
 });
 
-test('reads: log: replicas answer readers as ever, and all members hold the same', () => {
+test('reads: log: replicas serve reads as usual, and all members have the same data', () => {
   const shard = new SimShard({ seed: 2, reads: 'log', kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const client = shard.connect(primary);

@@ -1,4 +1,7 @@
-/** A shard that lost its majority for good goes on with one member, by order; the others never count again. */
+/**
+ * Tests recovery from permanent quorum loss. The shard is forced to continue with one member, and the other members
+ * never count again.
+ */
 import { expect, test } from 'vitest';
 import { generationOf } from '#base/generation.ts';
 import type { RecoveryOrder } from '#node/shard/replication/generations.ts';
@@ -24,7 +27,7 @@ function orderFor({ member }: SimMember, changes: Partial<RecoveryOrder> = {}): 
   return { lastIndex, lastTerm, orderedMs: ORDERED_MS, slots: [[0, 16383]], ...changes };
 }
 
-/** Has the shard go on with `place`; why not, or null. */
+/** Forces the shard to continue with `place`. Returns the refusal, or null on success. */
 async function recover(shard: SimShard, place: SimMember, changes?: Partial<RecoveryOrder>) {
   const answer = shard.ask(place, ({ generations }) => generations.begin(orderFor(place, changes)));
   pass(shard, 3000);
@@ -38,7 +41,7 @@ interface Lost {
   readonly others: readonly SimMember[];
 }
 
-/** A shard with some keys, of which one member is left. */
+/** Returns a shard with some keys in which only one member survives. */
 function lose(
   seed: number,
   kinds: Kind[],
@@ -48,7 +51,7 @@ function lose(
   const primary = shard.ready();
   const client = shard.connect(primary);
   for (let i = 0; i < WRITTEN; i++) expect(ask(shard, client, 'SET', `k${i}`, `${i}`)).toBe('OK');
-  // a replica hears of what it has
+  // Let the replicas learn that their entries are committed.
   pass(shard, 500);
   const survivor = shard.members.find((place) => isLeft(place, primary)) as SimMember;
   const others = shard.members.filter((place) => place !== survivor);
@@ -57,7 +60,7 @@ function lose(
   return { shard, survivor, others };
 }
 
-/** Lets a new member in, as the operator does. */
+/** Adds a new member, as the operator does. */
 async function admit(shard: SimShard, kind: Kind): Promise<SimMember> {
   const newcomer = shard.add(kind);
   shard.start(newcomer);
@@ -75,7 +78,7 @@ async function admit(shard: SimShard, kind: Kind): Promise<SimMember> {
   return newcomer;
 }
 
-test('the member that is left serves what it has, and others join it', async () => {
+test('the surviving member serves its data, and new members join it', async () => {
   for (let seed = 1; seed <= 2; seed++) {
     const { shard, survivor } = lose(seed, ['data', 'data', 'log'], (place, led) =>
       seed % 2 === 0 ? place === led : place !== led && place.kind === 'data',
@@ -90,7 +93,7 @@ test('the member that is left serves what it has, and others join it', async () 
     expect(ask(shard, client, 'SET', 'after', 'all')).toBe('OK');
     pass(shard, 500);
     expect(shard.divergence()).toEqual([]);
-    // and the shard is one like any other
+    // Failover then works as in any other shard.
     shard.crash(survivor);
     expect(shard.ready()).toBe(replica);
     const again = shard.connect(replica);
@@ -102,7 +105,7 @@ test('the member that is left serves what it has, and others join it', async () 
   }
 });
 
-test('a log member that alone is left has a new data member serve', async () => {
+test('a surviving log member lets a new data member serve the data', async () => {
   const { shard, survivor } = lose(11, ['data', 'data', 'log'], ({ kind }) => kind === 'log');
   expect(await recover(shard, survivor)).toBeNull();
   expect(shard.primary).toBeUndefined();
@@ -112,7 +115,7 @@ test('a log member that alone is left has a new data member serve', async () => 
   for (let i = 0; i < WRITTEN; i++) expect(ask(shard, client, 'GET', `k${i}`)).toBe(`${i}`);
 });
 
-test('members that come back neither lead nor join, also when they are a majority and have led meanwhile', async () => {
+test('returning members neither lead nor join, even if they form a majority that has elected a leader', async () => {
   for (let seed = 20; seed < 22; seed++) {
     const { shard, survivor, others } = lose(
       seed,
@@ -142,7 +145,7 @@ test('members that come back neither lead nor join, also when they are a majorit
   }
 });
 
-test('of two orders the later counts, though nobody saw the first succeed', async () => {
+test('the later of two recoveries wins, even if the first was never seen to succeed', async () => {
   const { shard, survivor, others } = lose(
     31,
     ['data', 'data', 'data'],
@@ -160,7 +163,7 @@ test('of two orders the later counts, though nobody saw the first succeed', asyn
   expect(generations[1]).toBeGreaterThan(generations[0]);
 });
 
-test('an order that does not fit is refused, and changes nothing', async () => {
+test("a recovery request that does not match the shard's state is refused and changes nothing", async () => {
   const { shard, survivor, others } = lose(
     41,
     ['data', 'data', 'log'],
@@ -201,8 +204,8 @@ function see({ name, primary }: SimShard): Seen {
 }
 
 /**
- * One of two shards loses its majority `delayMs` after slots have begun to move, and goes on with a replica that may
- * have heard nothing of that. Returns what the keys are afterwards.
+ * One of two shards loses its majority `delayMs` after a slot migration starts. It recovers with a replica that may
+ * know nothing of the migration. Returns the values of the keys afterwards.
  */
 async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean, isStale: boolean) {
   const cluster = new SimCluster([[[0, 8191]], [[8192, 16383]]], { seed });
@@ -249,13 +252,13 @@ async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean,
   return Array.from({ length: WRITTEN }, (_, i) => client.ask('GET', `k${i}`));
 }
 
-test('each slot has one owner after a shard was lost while slots moved, and what it gave away is whole', async () => {
+test('after a recovery during a slot migration, each slot has one owner and exported keys are intact', async () => {
   const all = Array.from({ length: WRITTEN }, (_, i) => String(i));
   for (let delayMs = 0; delayMs < 30; delayMs += 10) {
     for (const isStale of [false, true]) {
       const what = `${delayMs} ms, ${isStale ? 'stale' : 'level'}`;
       expect(await loseWhileMoving(5, delayMs, true, isStale), `after ${what}`).toEqual(all);
-      // what has come to it, and the member that is left has not heard of, is lost
+      // Imported keys that did not reach the survivor are lost.
       const found = await loseWhileMoving(6, delayMs, false, isStale);
       for (const [i, value] of found.entries())
         expect([all[i], null], `after ${what}`).toContain(value);

@@ -1,9 +1,11 @@
-/** DEBUG RELOAD and LOADAOF, for tests alone: the keyspace is rebuilt from the log of a serving primary. */
+/**
+ * Tests the test-only commands DEBUG RELOAD and DEBUG LOADAOF, which rebuild a serving primary's keyspace from its log.
+ */
 import { expect, test } from 'vitest';
 import { ask } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';
 
-test('a reload brings everything back that was executed before it, of every type', () => {
+test('a reload restores all earlier writes, of every type', () => {
   const shard = new SimShard({ seed: 71 });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -26,7 +28,7 @@ test('a reload brings everything back that was executed before it, of every type
   expect(ask(shard, client, 'GET', 'n')).toBe('1');
 });
 
-test('what was executed and is not committed yet is waited for; what comes after it waits', () => {
+test('a reload waits for uncommitted writes, and later commands wait for the reload', () => {
   const shard = new SimShard({ seed: 72 });
   const primary = shard.ready();
   const [writer, admin, reader] = [1, 2, 3].map(() => shard.connect(primary));
@@ -38,12 +40,12 @@ test('what was executed and is not committed yet is waited for; what comes after
     writer.replies.length === 2 && admin.replies.length === 1 && reader.replies.length === 1;
   expect(shard.world.runWhile(all, 2000)).toBe(true);
   expect([writer.replies, admin.replies]).toEqual([['OK', 'OK'], ['OK']]);
-  // the reader and the second write waited together: either may have been first
+  // The read and the second write were both waiting, so either may have run first.
   expect(['v', 'w']).toContain(reader.replies[0]);
   expect(ask(shard, reader, 'GET', 'k')).toBe('w');
 });
 
-test('W6: a primary that steps down before it can reload says nothing', () => {
+test('W6: a primary that steps down before it can reload sends no reply', () => {
   const shard = new SimShard({ seed: 73 });
   const primary = shard.ready();
   const client = shard.connect(primary);

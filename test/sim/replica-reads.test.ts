@@ -1,11 +1,14 @@
-/** How old what a replica shows may be: where clients read, no older than word of a commit needs to come. */
+/**
+ * Tests the staleness of replica reads. A replica with readers lags by no more than the network delay of a commit
+ * message.
+ */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** The longest way of a message here, and the moment that a member takes to act on it. */
+/** The longest one-way message delay here, plus the time that a member needs to process the message. */
 const WAY_MS = 1.1;
 
 function replicaOf(shard: SimShard, primary: SimMember): SimMember {
@@ -21,7 +24,9 @@ function setUp(seed: number): { shard: SimShard; primary: SimMember; replica: Si
   return { shard, primary, replica: replicaOf(shard, primary) };
 }
 
-/** Writes now and then and reads a message's way after each reply; how many reads were old. */
+/**
+ * Writes repeatedly, and reads from the replica one message delay after each reply. Returns the number of stale reads.
+ */
 function oldReads(shard: SimShard, writer: SimConnection, reader: SimConnection): number {
   let old = 0;
   for (let value = 1; value <= 50; value++) {
@@ -33,7 +38,7 @@ function oldReads(shard: SimShard, writer: SimConnection, reader: SimConnection)
   return old;
 }
 
-test('a replica whose clients read shows a write when word of its commit can have come', () => {
+test('a replica with readers returns a write one message delay after its commit', () => {
   const { shard, primary, replica } = setUp(1);
   const reader = shard.connect(replica);
   expect(ask(shard, reader, 'READONLY')).toBe('OK');
@@ -41,11 +46,11 @@ test('a replica whose clients read shows a write when word of its commit can hav
   expect(oldReads(shard, shard.connect(primary), reader)).toBe(0);
 });
 
-test('who connects to a replica right after a write finds it when the leader can have heard of him', () => {
+test('a client that connects to a replica right after a write sees it within one round trip to the leader', () => {
   const { shard, primary, replica } = setUp(2);
   const writer = shard.connect(primary);
   for (let value = 1; value <= 20; value++) {
-    // until the leader has forgotten the reader before
+    // Wait until the leader has forgotten the previous reader.
     pass(shard, shard.world.between(6000, 6015));
     ask(shard, writer, 'SET', 'k', `${value}`);
     const reader = shard.connect(replica);
@@ -56,7 +61,7 @@ test('who connects to a replica right after a write finds it when the leader can
   }
 });
 
-test('a new primary hears of the readers of its replicas in answer to its first entry', async () => {
+test('a new primary learns which replicas have readers from the replies to its first entry', async () => {
   const { shard, primary, replica } = setUp(3);
   const reader = shard.connect(primary);
   ask(shard, reader, 'READONLY');
@@ -72,7 +77,7 @@ test('a new primary hears of the readers of its replicas in answer to its first 
   expect(oldReads(shard, shard.connect(replica), reader)).toBe(0);
 });
 
-test('a replica hides a key from its time on, also while the delete cannot come', () => {
+test('a replica hides an expired key even if the delete cannot reach it', () => {
   const { shard, primary, replica } = setUp(4);
   const reader = shard.connect(replica);
   ask(shard, reader, 'READONLY');

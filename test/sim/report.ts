@@ -1,9 +1,9 @@
-/** Sums over many runs, as text. */
+/** Sums the results of many simulator runs and formats them as text. */
 import type { RunResult } from './run.ts';
 
 export class Report {
   readonly failures: RunResult[] = [];
-  /** Options that a seed is to be run again with, and a space. */
+  /** The options needed to repeat a seed, with a trailing space. */
   readonly #options: string;
   seeds = 0;
   #events = 0;
@@ -42,13 +42,13 @@ export class Report {
     if (result.failure !== null) this.failures.push(result);
   }
 
-  /** One line on how far it is. */
+  /** Returns a one-line progress report. */
   progress(elapsedMs: number): string {
     const rate = (this.seeds / elapsedMs) * 1000;
     return `${this.seeds} seeds, ${rate.toFixed(1)}/s, ${this.failures.length} failed`;
   }
 
-  /** All of it. */
+  /** Returns the full report. */
   summary(elapsedMs: number): string {
     const perSecond = (count: number): string => ((count / elapsedMs) * 1000).toFixed(1);
     const faults = [...this.#faults].sort(([, a], [, b]) => b - a);

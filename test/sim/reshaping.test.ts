@@ -1,10 +1,10 @@
-/** Replicas come and go under load, by the steps that the operator takes: no acknowledged write is lost. */
+/** Tests that no acknowledged write is lost when the operator's steps add and remove replicas under load. */
 import { expect, test } from 'vitest';
 import { nextMembershipStep, type Seat, seating } from '#operator/topology/membership.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** Who sits at a name, and whether the shard is to do without him. */
+/** A member name, the member that has it, and whether that member is to be removed. */
 interface Place {
   readonly name: string;
   readonly member: SimMember;
@@ -35,7 +35,7 @@ function seatOf(shard: SimShard, { name, member: place, leaving }: Place): Seat 
   return { name, kind, leaving, status };
 }
 
-/** Takes steps until the shard has the members that it is to have; returns the least number of its voters. */
+/** Applies membership steps until the shard has the desired members. Returns the lowest number of voters on the way. */
 function settle(shard: SimShard, places: Place[], record: Parameters<typeof seating>[0]): number {
   let least = Number.POSITIVE_INFINITY;
   for (let turn = 0; turn < 400; turn++) {
@@ -63,7 +63,7 @@ function settle(shard: SimShard, places: Place[], record: Parameters<typeof seat
   throw new Error(`seed ${shard.options.seed}: not settled`);
 }
 
-test('replicas 1, 2, 0 and 1 again, under load', () => {
+test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged write', () => {
   for (let seed = 300; seed < 304; seed++) {
     const shard = new SimShard({ seed, kinds: ['data', 'data', 'log'] });
     const voters = shard.members.map(({ id }, at) => ({ name: `s-${at + 1}`, memberId: id }));
@@ -73,7 +73,7 @@ test('replicas 1, 2, 0 and 1 again, under load', () => {
     const [stays] = places;
     const acknowledged = new Map<string, string>();
     let count = 0;
-    /** Writes go to whoever is primary; what is not answered may be lost. */
+    /** Writes to the current primary. Unacknowledged writes may be lost. */
     const write = (): void => {
       const client = shard.connect(shard.ready(10_000));
       const next = (): void => {

@@ -1,11 +1,11 @@
-/** The rules of the write path (docs/internals/write-path.md), each on a simulated shard. */
+/** Tests each rule of the write path (docs/internals/write-path.md) on a simulated shard. */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
 import { type SimConnection, ReplyError } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** Runs `ms` of simulated time. */
+/** Returns all members except `place`. */
 function others(shard: SimShard, place: SimMember): SimMember[] {
   return shard.members.filter((member) => member !== place);
 }
@@ -17,7 +17,7 @@ function isolate(shard: SimShard, place: SimMember): void {
   );
 }
 
-/** A shard with a primary that cannot reach anybody from now on. */
+/** Returns a shard whose primary has just been isolated from all other members. */
 function cutPrimary(seed: number): { shard: SimShard; primary: SimMember; client: SimConnection } {
   const shard = new SimShard({ seed });
   const primary = shard.ready();
@@ -29,7 +29,7 @@ function cutPrimary(seed: number): { shard: SimShard; primary: SimMember; client
   return { shard, primary, client };
 }
 
-test('W1: a reply to a write leaves only when its entry is on a majority of disks', () => {
+test('W1: a reply to a write is sent only when its entry is on a majority of disks', () => {
   const shard = new SimShard({ seed: 1 });
   const primary = shard.ready();
   for (const { disk } of others(shard, primary)) disk.stuck = true;
@@ -49,7 +49,7 @@ test('W1: the primary alone does not count as a majority', () => {
   expect(client.replies).toEqual([]);
 });
 
-test('W1: an error found before the keyspace was read leaves at once', () => {
+test('W1: an error found before the keyspace is read is sent at once', () => {
   const { shard, client } = cutPrimary(3);
   client.command('GET');
   client.command('NOSUCH');
@@ -58,7 +58,7 @@ test('W1: an error found before the keyspace was read leaves at once', () => {
   for (const reply of client.replies) expect(reply).toBeInstanceOf(ReplyError);
 });
 
-test('W2: a read of a key with an uncommitted change waits, of another key it does not', () => {
+test('W2: a read waits only if its key has an uncommitted change', () => {
   const { shard, primary, client } = cutPrimary(4);
   const reader = shard.connect(primary);
   client.command('SET', 'k', 'v');
@@ -115,7 +115,7 @@ test('W2: an EXEC aborted by WATCH waits for the change that aborted it', () => 
   expect(watcher.replies).toEqual(['OK', 'OK', 'QUEUED']);
 });
 
-test('W3: replies of one connection leave in order, also errors and PING', () => {
+test('W3: the replies of one connection are sent in order, including errors and PING', () => {
   const { shard, client } = cutPrimary(8);
   client.command('PING');
   client.command('SET', 'k', 'v');
@@ -125,7 +125,7 @@ test('W3: replies of one connection leave in order, also errors and PING', () =>
   expect(client.replies).toEqual(['PONG']);
 });
 
-test('W4: a unit larger than an entry is applied whole or not at all', () => {
+test('W4: an execution unit larger than an entry is applied atomically', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const shard = new SimShard({ seed, limits: { maxEntryBytes: 64 } });
     const primary = shard.ready();
@@ -150,14 +150,14 @@ test('W4: a unit larger than an entry is applied whole or not at all', () => {
 
 test('W5: a primary that lost its majority answers no reads after its lease', () => {
   const { shard, primary, client } = cutPrimary(9);
-  pass(shard, 165); // the lease is 0.8 × 200 ms
+  pass(shard, 165); // The lease is 0.8 × 200 ms.
   client.command('GET', 'before');
   pass(shard, 1000);
   expect(client.replies).toEqual([]);
   expect(client.closedByMember || primary.member?.state === 'replica').toBe(true);
 });
 
-test('W5: reads go on within the lease', () => {
+test('W5: reads continue while the lease is valid', () => {
   const { shard, client } = cutPrimary(10);
   client.command('GET', 'before');
   pass(shard, 1);
@@ -200,7 +200,7 @@ const LONG = 'x'.repeat(5000);
 
 for (const [how, rebuilt, commands] of [
   ['undone', false, [['SET', 'lost', 'v']]],
-  // the old value is too long to be noted for an undo
+  // The old value is too long for the undo log.
   [
     'rebuilt from the log',
     true,
@@ -210,7 +210,7 @@ for (const [how, rebuilt, commands] of [
     ],
   ],
 ] as const) {
-  test(`W6: what was executed and not committed is ${how}, its clients are cut off`, () => {
+  test(`W6: after uncommitted writes the keyspace is ${how}, and their clients are disconnected`, () => {
     const { shard, primary, client } = cutPrimary(12);
     for (const command of commands) client.command(...command);
     const watcher = shard.connect(primary);
@@ -236,13 +236,13 @@ for (const [how, rebuilt, commands] of [
   });
 }
 
-test('W6: a replica whose keyspace is being read anew refuses to be read', () => {
+test('W6: a replica refuses reads while it rebuilds its keyspace', () => {
   const shard = new SimShard({ seed: 18 });
   const primary = shard.ready();
   const client = shard.connect(primary);
   const reader = shard.connect(primary);
   expect(ask(shard, reader, 'READONLY')).toBe('OK');
-  // more than is read anew in one turn
+  // More data than a rebuild reads in one event-loop iteration.
   for (let i = 0; i < 60; i++) ask(shard, client, 'SET', `k${i}`, LONG.repeat(20));
   pass(shard, 20);
   isolate(shard, primary);
@@ -271,7 +271,7 @@ test('W6: a replica whose keyspace is being read anew refuses to be read', () =>
   expect(ask(shard, reader, 'EXISTS', 'k59')).toBe(1);
 });
 
-test('W8: the primary decides expiry and logs it; replicas only hide', () => {
+test('W8: the primary decides expiry and logs it; replicas only hide expired keys', () => {
   const shard = new SimShard({ seed: 13, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -312,7 +312,7 @@ test('W9: at a limit sockets are no longer read, and nothing is lost', () => {
   expect(client.paused).toBe(false);
 });
 
-test('W10: subscribers hear of a write when it is committed, at every data member; else never', () => {
+test('W10: subscribers on every data member learn of a write only after it is committed', () => {
   const shard = new SimShard({ seed: 24 });
   const primary = shard.ready();
   pass(shard, 50);
@@ -344,7 +344,7 @@ test('W10: subscribers hear of a write when it is committed, at every data membe
   expect(heard()).toEqual([told('committed'), told('committed')]);
 });
 
-test('a log member that wins an election hands over to a data member', () => {
+test('a log member that wins an election transfers leadership to a data member', () => {
   const shard = new SimShard({ seed: 16, kinds: ['data', 'log', 'log'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -357,7 +357,7 @@ test('a log member that wins an election hands over to a data member', () => {
   expect(ask(shard, shard.connect(next), 'GET', 'k')).toBe('v');
 });
 
-test('a cold start of the whole shard comes back by itself with everything acknowledged', () => {
+test('a shard recovers all acknowledged writes by itself after a cold start', () => {
   const shard = new SimShard({ seed: 17 });
   const client = shard.connect(shard.ready());
   for (let i = 0; i < 20; i++) expect(ask(shard, client, 'SET', `k${i}`, `${i}`)).toBe('OK');
@@ -367,7 +367,7 @@ test('a cold start of the whole shard comes back by itself with everything ackno
   for (let i = 0; i < 20; i++) expect(ask(shard, reader, 'GET', `k${i}`)).toBe(`${i}`);
 });
 
-test('a hand-over parks commands and loses none', async () => {
+test('a switchover holds commands and loses none', async () => {
   const shard = new SimShard({ seed: 18, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -388,7 +388,7 @@ test('a hand-over parks commands and loses none', async () => {
   expect((reply as ReplyError).line).toMatch(/^MOVED \d+ /);
 });
 
-test('W7: writes are refused while fewer than a majority of the disks have room; reads and deletes go on', () => {
+test('W7: writes are refused unless a majority of disks have free space; reads and deletes continue', () => {
   const shard = new SimShard({ seed: 77, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -418,7 +418,7 @@ test('W2, W6: a script that is killed leaves nothing in the shard, and no reader
   const { scripts } = member.host.runner;
   const [client, other] = [shard.connect(primary), shard.connect(primary)];
   ask(shard, client, 'SET', 'k', 'before');
-  // a script takes as long as it looks at the clock
+  // Advance the clock each time that a running script reads it.
   let aheadMs = 0;
   const monotonicMs = clock.monotonicMs.bind(clock);
   clock.monotonicMs = () => monotonicMs() + (scripts.running ? (aheadMs += 10) : aheadMs);
@@ -427,7 +427,7 @@ test('W2, W6: a script that is killed leaves nothing in the shard, and no reader
   expect(ask(shard, other, 'SCRIPT', 'KILL')).toBe('OK');
   expect(ask(shard, other, 'GET', 'k')).toBe('before');
   expect((client.replies.at(-1) as ReplyError).line).toMatch(/killed/);
-  // in a shard that stays without a majority, too
+  // The same holds in a shard that has lost its majority.
   client.command('EVAL', "redis.call('SET', KEYS[1], 'never') while true do end", '1', 'k');
   expect(shard.world.runWhile(() => scripts.paused, 100)).toBe(true);
   isolate(shard, primary);

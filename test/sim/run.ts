@@ -1,6 +1,6 @@
 /**
- * One seed: a shard with a profile, clients, an operator and faults for a while; then everything is mended, and the
- * shard must serve again and hold what it has acknowledged.
+ * Runs one simulator seed. A shard with a random profile runs with clients, an operator and faults. Then all faults are
+ * healed, and the shard must serve again and hold every acknowledged write.
  */
 import { decodeMessage, MemberIds } from '#node/raft/codec.ts';
 import { Prng } from '#base/prng.ts';
@@ -24,29 +24,29 @@ import { Trace, type TraceLevel } from './trace.ts';
 import { converse, Workload } from './clients/workload.ts';
 import { Workers } from './clients/workers.ts';
 
-/** How long a mended shard may take to be as it was. */
+/** The time that a shard may take to recover after all faults are healed. */
 const MEND_MS = 15_000;
-/** How often keyspaces are compared. */
+/** The interval between keyspace comparisons. */
 const COMPARE_MS = 40;
 
 export interface RunResult {
   readonly seed: number;
-  /** What broke; null when nothing did. */
+  /** The failure message, or null if the run passed. */
   readonly failure: string | null;
   readonly traceHash: string;
   readonly events: number;
   readonly acknowledged: number;
   readonly operations: number;
   readonly elections: number;
-  /** Replies whose dependence was checked. */
+  /** The number of replies whose dependencies were checked. */
   readonly tainted: number;
-  /** Answers to readers of replicas. */
+  /** The number of replies to replica readers. */
   readonly replicaReads: number;
-  /** Times that client-side caches were told of changes. */
+  /** The number of invalidation messages that client-side caches received. */
   readonly told: number;
-  /** Messages that subscribers got. */
+  /** The number of messages that subscribers received. */
   readonly messages: number;
-  /** Handed out to workers that waited. */
+  /** The number of jobs delivered to blocked workers. */
   readonly jobs: number;
   readonly changes: number;
   readonly simulatedMs: number;
@@ -75,7 +75,7 @@ export class Run {
 
   constructor(seed: number, level: TraceLevel, print: (line: string) => void) {
     this.#seed = seed;
-    // apart from the world's, so that a profile can be drawn before there is a world
+    // Use a separate generator, because the profile is needed before the world exists.
     this.profile = drawProfile(seed, new Prng(seed ^ 0x5eed));
     this.shard = new SimShard(this.profile.shard);
     this.trace = new Trace(this.shard.world, level, print);
@@ -86,7 +86,7 @@ export class Run {
     this.#observe();
   }
 
-  /** Runs it to the end. */
+  /** Runs the seed to the end. */
   run(): RunResult {
     let failure: string | null = null;
     try {
@@ -186,7 +186,7 @@ export class Run {
       const fault = draw(faults, world.random.below(total));
       this.trace.note('!', fault.name);
       const { calm } = fault;
-      // one schedule at a time
+      // Run only one scenario at a time.
       if (calm !== undefined && world.nowMs < scheduleUntilMs) continue;
       if (!fault.run(scene)) continue;
       scene.did(fault.name);
@@ -196,7 +196,7 @@ export class Run {
     }
   }
 
-  /** No more faults, and what they broke is whole again. */
+  /** Ends the fault phase and heals all faults. */
   #mend(): void {
     const { shard } = this;
     this.trace.note('!', 'everything is mended');
@@ -207,7 +207,7 @@ export class Run {
     if (shard.pulses !== null) shard.pulses.network.lossChance = 0;
     for (const place of shard.members) {
       const { disk } = place;
-      disk.syncMs = [0.2, 2]; // else a backlog in small parts takes longer than anybody waits
+      disk.syncMs = [0.2, 2]; // Otherwise a backlog of small writes would exceed the timeouts.
       disk.stuck = false;
       disk.failing = false;
       disk.freeBytes = disk.totalBytes;
@@ -215,12 +215,12 @@ export class Run {
     }
   }
 
-  /** Progress: with a majority of disks whole the shard serves, and all are replaced that have to be. */
+  /** Checks liveness: with a majority of intact disks, the shard serves and all lost members are replaced. */
   #serveAgain(): void {
     const { world } = this.shard;
     const done = world.runWhile(() => {
       for (const place of this.#operator.members) {
-        // a bit flip is found at a start; the operator replaces the member, as every other
+        // A start detects a bit flip. The operator then replaces the member like any other lost member.
         startAgain(this.shard, place);
       }
       return this.shard.primary !== undefined && this.#operator.idle;
@@ -229,8 +229,8 @@ export class Run {
   }
 
   /**
-   * With one data member and log members: without it the log goes on under a log member, and with it, or with the one
-   * that takes its place, the shard serves again.
+   * In a shard with one data member, checks that a log member leads while the data member is down. The shard must serve
+   * again when the data member returns or is replaced.
    */
   #doWithoutData(): void {
     const { shard } = this;
@@ -243,7 +243,7 @@ export class Run {
     shard.crash(place);
     const leads = world.runWhile(
       () =>
-        // what crashed it before may have planned to start it again
+        // An earlier crash fault may have scheduled a restart of this member.
         place.member !== null ||
         shard.members.some(
           ({ kind, member }) => kind === 'log' && member?.raft.ownTermCommitted === true,
@@ -254,7 +254,7 @@ export class Run {
     this.#serveAgain();
   }
 
-  /** Everything is read once more: what was acknowledged and not overwritten is there. */
+  /** Reads every key once more, so that the history check detects any lost acknowledged write. */
   #readAll(workload: Workload): void {
     const { shard } = this;
     const { world } = shard;
@@ -278,19 +278,19 @@ export class Run {
     rule(done, 'a mended shard answers', () => this.#standing());
   }
 
-  /** The counters that replicas showed are at least as high as they were shown. */
+  /** Checks that the counters are at least as high as any value that a replica returned. */
   #raiseOnceMore(): void {
     const readers = this.#readers;
     if (readers === null) return;
     const { raised } = readers;
-    // one that was sent before everything was whole may have known less
+    // Wait for two increments, because the first may have been sent earlier with a lower bound that is out of date.
     const done = this.shard.world.runWhile(() => readers.raised >= raised + 2, MEND_MS);
     rule(done, 'a mended shard counts on', () => this.#standing());
     readers.running = false;
     this.shard.world.runUntil(this.shard.world.nowMs + 600);
   }
 
-  /** All members have the same log and the same keyspace, and nothing committed is missing. */
+  /** Checks that all members have the same log and keyspace, and that no committed entry is missing. */
   #compareAll(): void {
     const { world } = this.shard;
     const level = world.runWhile(() => {
@@ -338,7 +338,7 @@ export class Run {
     const taints = this.profile.shard.durability !== 'async';
     shard.observer = {
       started: (place) => {
-        // whoever comes, or comes back, is of the newest version
+        // A member that joins or restarts runs the newest version.
         shard.formatLevels.set(place.id, FORMAT_LEVEL);
         this.#started(place, taints);
       },
@@ -373,7 +373,7 @@ export class Run {
         checks.arriving(decodeMessage(bytes, this.#ids));
       }
     };
-    // as a kubelet does
+    // Restart stopped members, as a kubelet does.
     shard.onStopped = (place) => {
       shard.world.after(shard.world.between(20, 300), () => startAgain(shard, place));
     };
@@ -394,13 +394,13 @@ export class Run {
   }
 }
 
-/** Frames that hold messages of Raft. */
+/** The frame types that contain Raft messages. */
 const RAFT_FRAMES = [PEER_FRAME_RAFT, PEER_FRAME_COMMIT];
 
-/** The wire code of a message type that is looked at when it arrives. */
+/** The wire code of the only message type that is checked on arrival. */
 const PRE_VOTE_REPLY = 2;
 
-/** A message for people. */
+/** Shortens a message for the trace. */
 function brief(message: ReturnType<typeof decodeMessage>): unknown {
   const { from: _from, to: _to, ...rest } = message;
   if (rest.type !== 'append') return rest;

@@ -1,6 +1,6 @@
 /**
- * Faults in a certain order: short schedules that single faults would seldom make, each aimed at one rule. They are
- * rows of the table of faults like any other.
+ * Scripted fault sequences. Each is a short schedule that targets one rule and that random single faults would rarely
+ * produce. The simulator draws them from the same weighted table as single faults.
  */
 import {
   aroundTimeout,
@@ -23,7 +23,7 @@ import {
 import { type Moment, MOMENTS } from './moments.ts';
 import type { SimMember } from './parts/member.ts';
 
-/** What may happen to whom at a nasty moment. */
+/** The faults that a trigger (moments.ts) can apply to the sender or recipient of a message. */
 const DEEDS: readonly ((scene: Scene, from: SimMember, to: SimMember | null) => void)[] = [
   (scene, from) => crash(scene, from, scene.world.between(2, 300), scene.world.random.chance(0.5)),
   (scene, from) => crash(scene, from, 1, true),
@@ -57,13 +57,13 @@ function arm(scene: Scene, moment: Moment): void {
   });
 }
 
-/** The voters that run and do not lead. */
+/** Returns the running voters other than the leader. */
 function followers(scene: Scene, leader: SimMember): SimMember[] {
   const voters: readonly string[] = leader.member?.raft.membership.voters ?? [];
   return running(scene).filter((place) => place !== leader && voters.includes(place.id));
 }
 
-/** What is done to a leader and one of its followers; false when there is nothing to do. */
+/** Builds a fault that targets the leader and one follower. It returns false if there is nothing to do. */
 function toFollower(
   strike: (scene: Scene, leader: SimMember, follower: SimMember) => void,
 ): Fault['run'] {
@@ -75,10 +75,13 @@ function toFollower(
   });
 }
 
-/** How long clients are quiet before a {@link toLonely}, so that all members have the same. */
+/** How long clients pause before a {@link toLonely} fault, so that all members have the same log. */
 const REST_MS = 220;
 
-/** What is done when a leader and a follower are cut off from each other; clients are quiet for `elections` more. */
+/**
+ * Builds a fault that first cuts the link between the leader and one follower. Clients pause for `elections` more
+ * election timeouts.
+ */
 function toLonely(
   elections: number,
   strike: (scene: Scene, leader: SimMember, lonely: SimMember) => void,
@@ -103,15 +106,16 @@ export const SCENARIOS: readonly Fault[] = [
     },
   },
   {
-    // a member that has just started must remember that it may have promised something
+    // A member that has just restarted must assume that it promised the leader not to vote.
     name: 'forgotten promises',
     weight: 3,
     calm: 7,
-    // nothing is written meanwhile, so that the lonely one may be elected
+    // Nothing is written meanwhile, so that the partitioned follower can win an election.
     run: toLonely(3, (scene, leader, lonely) => {
       const { electionMs } = scene;
       const { network } = scene.shard;
-      // what it asks for is long on its way: when it comes the others have forgotten, and the leader has not
+      // Delay its vote requests. They arrive after the others have restarted, while the leader still relies on their
+      // promises.
       for (const place of followers(scene, leader)) {
         network.slow(lonely.id, place.id, [0.05 * electionMs, 0.15 * electionMs]);
       }
@@ -126,7 +130,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // command threads that are held up, while their pulses go on promising
+    // Command threads stall while their heartbeat threads keep renewing promises.
     name: 'pulses of held-up threads',
     weight: 3,
     calm: 7,
@@ -134,17 +138,18 @@ export const SCENARIOS: readonly Fault[] = [
       const { electionMs, shard } = scene;
       shard.stall(leader, 2.5 * electionMs);
       const held = followers(scene, leader).filter((place) => place !== lonely);
-      // when all that was on its way has come
+      // Wait until all messages in flight have arrived.
       later(scene, 25, () => {
         for (const place of held) shard.stall(place, 2.5 * electionMs);
       });
-      // what their command threads themselves promised is over when somebody would stand
+      // The command threads' own promises have expired when a member starts a pre-vote.
       scene.moments.arm('pre-vote', () => {
         later(scene, scene.world.between(2, 10), () => {
           for (const place of held) shard.endStall(place);
         });
       });
-      // whoever said that it would vote is held up once more, until it is asked to; the leader hears of nothing
+      // A member that grants the pre-vote stalls again until the vote request arrives. The leader receives nothing from
+      // it.
       scene.moments.arm('pre-vote-granted', (from) => {
         if (!scene.active) return;
         shard.stall(from, scene.world.between(0.1, 0.4) * electionMs);
@@ -155,7 +160,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // a lease runs from when a round was sent, not from when its answers came
+    // A lease starts when a round is sent, not when its replies arrive.
     name: 'slow answers before a cut',
     weight: 3,
     calm: 4,
@@ -171,7 +176,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // who leads without hearing that it was replaced
+    // The leader does not learn that it was replaced.
     name: 'deaf leader hands over',
     weight: 3,
     calm: 2,
@@ -188,7 +193,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // a leader and whoever just joined on one side, the others on the other
+    // Partition the leader and the new member from the other members.
     name: 'split at a change of members',
     weight: 3,
     calm: 3,
@@ -205,7 +210,7 @@ export const SCENARIOS: readonly Fault[] = [
     },
   },
   {
-    // two of three have an entry; one of them loses its disk, the other its power
+    // Two of three members have an entry. One loses its disk and the other loses power.
     name: 'disk lost of a small majority',
     weight: 3,
     calm: 3,
@@ -223,7 +228,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // an old leader's entries are replaced by the new one's; then its disk forgets that, and has the old ones again
+    // The new leader overwrites an old leader's entries. Disk damage then undoes that, so the old entries reappear.
     name: 'a replaced tail comes back',
     weight: 3,
     calm: 7,
@@ -242,7 +247,7 @@ export const SCENARIOS: readonly Fault[] = [
     }),
   },
   {
-    // a leader that stays alone with entries, another one that commits others, and the first one again
+    // Leaders crash in turn: one holds uncommitted entries, another commits different ones, and the first returns.
     name: 'leaders that take turns',
     weight: 3,
     calm: 4,

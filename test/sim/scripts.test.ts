@@ -1,4 +1,4 @@
-/** Long scripts in a whole shard. */
+/** Tests long-running scripts on a simulated shard. */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
 import type { ReplyError } from './clients/client.ts';
@@ -94,7 +94,7 @@ test.each(['healthy', 'cut off'])(
       ask(shard, client, 'SET', 'in flight', '1');
       shard.world.runUntil(shard.world.nowMs + 20);
     }
-    // true time passes while the script runs, so ticks come between its slices
+    // True time passes while the script runs, so ticks occur between its slices.
     const { clock } = primary;
     const monotonicMs = clock.monotonicMs.bind(clock);
     clock.monotonicMs = () => {

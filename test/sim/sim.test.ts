@@ -1,6 +1,6 @@
 /**
- * A short run of the simulator; `npm run sim` does many seeds. `SIM_SEEDS` and `SIM_FIRST` choose others here.
- * No seed is pinned, because any change of the code changes what a seed does.
+ * Runs a few simulator seeds; `npm run sim` runs many. Set `SIM_SEEDS` and `SIM_FIRST` to choose other seeds. No seed
+ * is pinned, because any code change alters what a seed does.
  */
 import { expect, test } from 'vitest';
 import { runSeed } from './run.ts';
@@ -8,20 +8,20 @@ import { runSeed } from './run.ts';
 const SEEDS = Number(process.env.SIM_SEEDS ?? 20);
 const FIRST = Number(process.env.SIM_FIRST ?? 1);
 
-/** Runs a seed that must not fail; the number of acknowledged writes. */
+/** Runs a seed that must pass. Returns the number of acknowledged writes. */
 function check(seed: number): number {
   const { failure, acknowledged } = runSeed(seed);
   expect({ seed, failure }).toEqual({ seed, failure: null });
   return acknowledged;
 }
 
-test(`${SEEDS} shards under faults from seed ${FIRST} on keep every rule and what they acknowledged`, () => {
+test(`${SEEDS} seeds from seed ${FIRST} break no rule and lose no acknowledged write`, () => {
   let acknowledged = 0;
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++) acknowledged += check(seed);
   expect(acknowledged).toBeGreaterThan(SEEDS * 50);
 }, 600_000);
 
-test('a seed does the same again, event by event', () => {
+test('a seed repeats the same run, event by event', () => {
   const first = runSeed(7);
   const lines: string[] = [];
   const second = runSeed(7, 'events', (line) => lines.push(line));

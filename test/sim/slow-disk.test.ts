@@ -1,11 +1,11 @@
-/** One slow disk holds nobody up, whoever has it; and what waits for it has a limit. */
+/** Tests that one slow disk on any member does not delay writes, and that the backlog for that disk is bounded. */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';
 
 const SLOW_MS = 300;
 
-test.each([0, 1, 2])('writes do not wait for the one slow disk, of member %i', (at) => {
+test.each([0, 1, 2])('writes do not wait for a single slow disk on member %i', (at) => {
   const shard = new SimShard({ seed: 1 });
   const client = shard.connect(shard.ready());
   shard.members[at].disk.syncMs = [SLOW_MS, SLOW_MS + 1];
@@ -16,7 +16,7 @@ test.each([0, 1, 2])('writes do not wait for the one slow disk, of member %i', (
   }
 });
 
-test('what a primary has acknowledged ahead of its own disk outlives the power of all', () => {
+test('writes acknowledged before the primary synced them survive a power failure of all members', () => {
   const shard = new SimShard({ seed: 2, kinds: ['data', 'log', 'log'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -28,7 +28,7 @@ test('what a primary has acknowledged ahead of its own disk outlives the power o
   expect(ask(shard, shard.connect(shard.ready()), 'GET', 'k')).toBe('20');
 });
 
-test('W9: a primary is ahead of its own disk by no more than may be in flight', () => {
+test('W9: the in-flight limit bounds how far a primary runs ahead of its own disk', () => {
   const limits = { maxInFlightBytes: 4096, maxBatchBytes: 1024 };
   const shard = new SimShard({ seed: 3, limits });
   const primary = shard.ready();

@@ -1,4 +1,4 @@
-/** An election ends, however slow the disks are that votes are written to. */
+/** Tests that an election completes even if storing a vote takes longer than the election timeout. */
 import { expect, test } from 'vitest';
 import { pass } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';

@@ -1,4 +1,7 @@
-/** Snapshots, truncation and catching up by them (docs/internals/snapshots-and-backups.md), on simulated shards. */
+/**
+ * Tests snapshots, log truncation and catch-up from a snapshot on simulated shards
+ * (docs/internals/snapshots-and-backups.md).
+ */
 import { expect, test } from 'vitest';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
@@ -14,7 +17,7 @@ function write(shard: SimShard, client: SimConnection, from: number, to: number)
   }
 }
 
-/** Every data member holds the same, and so do their logs' ends. */
+/** Expects all data members to have the same digest at the same index. */
 function expectLevel(shard: SimShard): void {
   pass(shard, 1000);
   const held = shard.members.filter(({ kind }) => kind === 'data').map((member) => member.digest());
@@ -29,7 +32,7 @@ function indexes({ disk }: SimMember): number[] {
   return disk.snapshots.files.map(({ index }) => index);
 }
 
-test('every voter keeps two files, and the log after the older', () => {
+test('every voter keeps two snapshots, and the log after the older one', () => {
   const shard = smallShard(201);
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -39,7 +42,7 @@ test('every voter keeps two files, and the log after the older', () => {
     const [older, newer, ...more] = indexes(place);
     expect(more).toEqual([]);
     expect(newer).toBeGreaterThan(older);
-    // a log member fetches its files later, and may leave one out
+    // A log member fetches its snapshots later, and may skip one.
     expect(newer).toBe(indexes(primary).at(-1));
     expect(place.disk.base.index).toBeGreaterThan(0);
     expect(place.disk.base.index).toBeLessThanOrEqual(older);
@@ -48,7 +51,10 @@ test('every voter keeps two files, and the log after the older', () => {
   expectLevel(shard);
 });
 
-/** A shard that has just made a snapshot, and would rest for some seconds; `made` says whether there is a later one. */
+/**
+ * Returns a shard that has just made a snapshot and is in a cooldown of several seconds. `made` returns true once there
+ * is a newer snapshot.
+ */
 function restingShard(seed: number): {
   shard: SimShard;
   client: SimConnection;
@@ -66,7 +72,7 @@ function restingShard(seed: number): {
   return { shard, client, made: () => indexes(primary).at(-1) !== first };
 }
 
-test('the snapshot that is due during the rest after the last one comes when that is over', () => {
+test('a snapshot that becomes due during the cooldown is made when the cooldown ends', () => {
   const { shard, client, made } = restingShard(221);
   write(shard, client, 40, 140);
   pass(shard, 2000);
@@ -75,14 +81,14 @@ test('the snapshot that is due during the rest after the last one comes when tha
   expect(made()).toBe(true);
 });
 
-test('eight times the log of a snapshot ends the rest', () => {
+test('the cooldown ends when the log grows to eight times the snapshot threshold', () => {
   const { shard, client, made } = restingShard(222);
   write(shard, client, 40, 340);
   pass(shard, 500);
   expect(made()).toBe(true);
 });
 
-test('little room on the disk of any one member ends the rest', () => {
+test('the cooldown ends when any member is low on disk space', () => {
   const { shard, client, made } = restingShard(223);
   shard.members[2].disk.freeBytes = 8 * 4096;
   write(shard, client, 40, 140);
@@ -103,7 +109,7 @@ test('a shard whose members all stop at once comes back from snapshots and logs'
   expectLevel(shard);
 });
 
-test('a member that the leader’s log does not reach any more is sent a snapshot', () => {
+test('a member that is behind the start of the leader’s log receives a snapshot', () => {
   for (const kinds of [
     ['data', 'data', 'data'],
     ['data', 'data', 'log'],
@@ -128,7 +134,7 @@ test('a member that the leader’s log does not reach any more is sent a snapsho
   }
 });
 
-test('a data member alone with two log members comes back by what those hold', () => {
+test('the only data member catches up from two log members after a restart', () => {
   const shard = smallShard(204, ['data', 'log', 'log']);
   const client = shard.connect(shard.ready());
   write(shard, client, 0, 300);
@@ -142,7 +148,7 @@ test('a data member alone with two log members comes back by what those hold', (
   expect(ask(shard, again, 'GET', 'k49')).toBe('299'.padStart(100, '.'));
 });
 
-test('a walk of a primary that steps down leaves no file, and nothing uncommitted gets into one', () => {
+test('a primary that steps down discards its snapshot scan, and no snapshot has uncommitted data', () => {
   const shard = smallShard(205, ['data', 'data', 'data']);
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -164,7 +170,7 @@ test('a walk of a primary that steps down leaves no file, and nothing uncommitte
   expect(ask(shard, next, 'EXISTS', 'lost1')).toBe(0);
 });
 
-test('a newcomer gets its snapshot from another log member when the file of the leader is damaged', () => {
+test('a new member fetches its snapshot from another log member if the leader’s file is damaged', () => {
   const shard = smallShard(206, ['data', 'log', 'log']);
   const primary = shard.ready();
   write(shard, shard.connect(primary), 0, 300);
@@ -192,7 +198,7 @@ test('a newcomer gets its snapshot from another log member when the file of the 
   expect(newcomer.member?.keyspace.size).toBe(51);
 });
 
-test('a snapshot that is asked for is made though the log is short, after one that began earlier', () => {
+test('a requested snapshot is made even if the log is short or an earlier snapshot is in progress', () => {
   const shard = new SimShard({ seed: 207, kinds: ['data', 'data', 'log'] });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -219,7 +225,7 @@ test('a snapshot that is asked for is made though the log is short, after one th
   expect(made).toHaveLength(2);
 });
 
-test('a file that is read from outside stays for a minute, without the log after it', () => {
+test('a snapshot held by an external reader is kept for a minute, without the log after it', () => {
   const shard = smallShard(208);
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -228,7 +234,7 @@ test('a file that is read from outside stays for a minute, without the log after
   const [oldest] = indexes(primary);
   shard.ask(primary, (member) => member.snapshots.hold(oldest));
   write(shard, client, 200, 600);
-  // the last may be in the making
+  // The last snapshot may still be in progress.
   pass(shard, 1000);
   const [held, older, newer, ...more] = indexes(primary);
   expect(more).toEqual([]);
@@ -239,7 +245,7 @@ test('a file that is read from outside stays for a minute, without the log after
   expect(indexes(primary)).toEqual([older, newer]);
 });
 
-test('who slept while another one was elected does not say what a snapshot has to cover', () => {
+test('a primary that was replaced while paused returns no checkpoint index', () => {
   const shard = new SimShard({ seed: 209, kinds: ['data', 'data', 'data'] });
   const { world, network, members } = shard;
   const primary = shard.ready();
@@ -263,18 +269,18 @@ test('who slept while another one was elected does not say what a snapshot has t
       answers.add(member.checkpoint());
     });
   }
-  // it takes itself for the primary for a moment, though its lease is over
+  // It briefly remains in the primary state, although its lease has expired.
   expect(states).toEqual(new Set(['primary', 'replica']));
   expect(answers).toEqual(new Set([null]));
 });
 
-test('a file that arrives after the log has overtaken it counts as a snapshot of the member', () => {
+test('a fetched snapshot that arrives after the log has passed it still counts for the member', () => {
   const shard = new SimShard({ seed: 213, kinds: ['data', 'data', 'data'] });
   const primary = shard.ready();
   const late = shard.members.find((place) => place !== primary) as SimMember;
   write(shard, shard.connect(primary), 0, 20);
   shard.ask(primary, (member) => member.checkpoint());
-  // it gets the checkpoint entry, and makes no file when it replays that after its restart
+  // The member receives the checkpoint entry, but makes no snapshot when it replays that entry after its restart.
   late.disk.snapshots.publishMs = [100_000, 100_001];
   pass(shard, 1000);
   shard.crash(late);

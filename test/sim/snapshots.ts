@@ -1,6 +1,6 @@
 /**
- * Simulated snapshot files: what is published survives a crash; what is in the making does not. A damaged file is
- * noticed when it is read, and at a start if it is the newest; it is set aside then.
+ * Simulates a member's snapshot files. Published files survive a crash, and unfinished files do not. Damage is detected
+ * when a file is read. A start also detects damage to the newest file, and stops using that file.
  */
 import { invariant } from '#base/invariant.ts';
 import { ByteWriter } from '#base/bytes.ts';
@@ -15,21 +15,21 @@ interface Stored extends SnapshotFile {
 export class SimSnapshotFiles implements SnapshotFiles {
   /** Milliseconds that publishing takes, [low, high). */
   publishMs: readonly [number, number] = [1, 40];
-  /** Tells the member what has become of a file, when it runs. */
+  /** Delivers a completion callback to the member, as soon as the member is running. */
   deliver: (run: () => void) => void = (run) => run();
-  /** Sees each file of the own keyspace that is about to get its name. */
+  /** Called before a snapshot of the member's own keyspace is published. */
   onPublish: (index: number, term: number) => void = () => {};
   readonly #world: World;
   readonly #isFull: () => boolean;
   #stored: Stored[] = [];
   readonly #damaged = new Set<Stored>();
   #sinks = new Set<SimSink>();
-  /** The sink that was made last. */
+  /** The most recently created sink. */
   #newest: SimSink | null = null;
-  /** The newest that is written from the member's own keyspace, not fetched. */
+  /** The newest sink that is written from the member's own keyspace instead of being fetched. */
   #own: SimSink | null = null;
 
-  /** @param isFull whether the disk has no room */
+  /** @param isFull returns true if the disk has no free space. */
   constructor(world: World, isFull: () => boolean) {
     this.#world = world;
     this.#isFull = isFull;
@@ -64,12 +64,12 @@ export class SimSnapshotFiles implements SnapshotFiles {
     return sink;
   }
 
-  /** The sink that was just made takes a snapshot of the member's own keyspace. */
+  /** Marks the newest sink as a snapshot of the member's own keyspace. */
   isOwn(): void {
     this.#own = this.#newest;
   }
 
-  /** Puts a file there, as if it had always been. */
+  /** Stores a file immediately, without simulating a write. */
   give(index: number, term: number, bytes: Uint8Array): void {
     this.#store({ index, term, sizeBytes: bytes.length, bytes });
   }
@@ -84,13 +84,13 @@ export class SimSnapshotFiles implements SnapshotFiles {
     if (stored !== undefined) this.#damaged.add(stored);
   }
 
-  /** Those that no fault has damaged, as nobody but the simulator knows. */
+  /** The undamaged files. Only the simulator has this knowledge. */
   get whole(): Pick<SnapshotFiles, 'files' | 'read'> {
     const files = this.#stored.filter((stored) => !this.#damaged.has(stored));
     return { files, read: (index, offset, maxBytes) => this.read(index, offset, maxBytes) };
   }
 
-  /** A start uses no damaged file while there is an older one. */
+  /** Drops the newest files while they are damaged, as a start does. */
   setDamagedAside(): void {
     for (let newest = this.#stored.at(-1); newest !== undefined; newest = this.#stored.at(-1)) {
       if (!this.#damaged.has(newest)) return;
@@ -98,7 +98,7 @@ export class SimSnapshotFiles implements SnapshotFiles {
     }
   }
 
-  /** The machine is gone: of what was being published some may be there. */
+  /** Simulates a crash: files that are not published yet are lost. */
   crash(): void {
     this.#sinks.clear();
   }

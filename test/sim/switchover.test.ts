@@ -1,12 +1,12 @@
-/** A planned hand-over on a simulated shard: for how long clients wait, and what they are told. */
+/** Tests switchovers on a simulated shard: how long clients wait, and which replies they receive. */
 import { expect, test } from 'vitest';
 import { ReplyError } from './clients/client.ts';
 import { SimShard } from './parts/shard.ts';
 
-/** Four writes to disks one after another and as many ways; members tick every 5 ms. */
+/** Covers four sequential disk writes and four message delays. Members tick every 5 ms. */
 const LONGEST_MS = 16;
 
-test('a hand-over waits for disks and links, not for ticks, and takes no reply with it', async () => {
+test('a switchover waits only for disks and links, not for ticks, and loses no reply', async () => {
   const pausesMs: number[] = [];
   for (let seed = 1; seed <= 40; seed++) {
     const shard = new SimShard({ seed });
@@ -41,7 +41,7 @@ test('a hand-over waits for disks and links, not for ticks, and takes no reply w
   expect(Math.max(...pausesMs)).toBeLessThan(LONGEST_MS);
 });
 
-test('a hand-over does not wait for a successor when all others are gone', async () => {
+test('a switchover does not wait for a successor if all other members are down', async () => {
   const shard = new SimShard({ seed: 2 });
   const { world } = shard;
   const primary = shard.ready();
@@ -55,7 +55,7 @@ test('a hand-over does not wait for a successor when all others are gone', async
   expect(await done).toEqual({ kind: 'timeout' });
 });
 
-test('W7: a primary whose disk alone is full hands over, and clients write on', () => {
+test('W7: a primary with a full disk switches over to a member with free space, and writes continue', () => {
   const shard = new SimShard({ seed: 1, kinds: ['data', 'data', 'data', 'log', 'log'] });
   const { world } = shard;
   const primary = shard.ready();
@@ -74,7 +74,7 @@ test('W7: a primary whose disk alone is full hands over, and clients write on', 
   expect(roomy.member?.state).toBe('primary');
 });
 
-test('W7: with no room elsewhere a primary refuses writes and stays', () => {
+test('W7: if no data member has free space, the primary keeps its role and refuses writes', () => {
   const shard = new SimShard({ seed: 2 });
   const { world } = shard;
   const primary = shard.ready();

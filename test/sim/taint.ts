@@ -1,10 +1,10 @@
 /**
- * Taint: what each reply depends on, found without the member's own books of it (hazards, batch numbers, withheld
- * ranges), and whether that is committed when the reply leaves (rules W1 and W2 from outside).
+ * Checks rules W1 and W2 from outside: all data that a reply depends on must be committed when the reply is sent. It
+ * tracks the dependencies itself, without the member's own records (hazards, batch numbers, pending replies).
  *
- * A primary's effects are one stream of bytes. Read as it is written, it says which key was changed last at which
- * place of the stream; the entries that Raft is given say at which index each place stands. A reply depends on the
- * places of all keys that its command names, as they are when the command has run.
+ * A primary's effects form one byte stream. Parsing it gives the stream offset of the last change to each key. The
+ * entries proposed to Raft map each offset to a log index. A reply depends on the offsets of all keys that its command
+ * names, taken after the command has run.
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { ByteReader, latin1 } from '#base/bytes.ts';
@@ -22,33 +22,33 @@ import type { Checks } from './checks.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 
-/** A reply that needs nothing: its command was refused before the keyspace was read. */
+/** Marks a reply without dependencies, because its command was refused before the keyspace was read. */
 const NOTHING = -1;
 
 /** Commands that name no key and read or change all of them. */
 const WHOLE = new Set(['DBSIZE', 'FLUSHALL', 'KEYS', 'SCAN', 'RANDOMKEY', 'FLUSHDB']);
 const ENDS_WATCH = new Set(['EXEC', 'DISCARD', 'UNWATCH']);
-/** Commands that name many keys and nothing else. */
+/** Commands whose arguments are all keys. */
 const MANY = new Set(['DEL', 'UNLINK', 'EXISTS', 'MGET', 'TOUCH', 'WATCH']);
 
-/** What the effects of one term of one primary say. */
+/** The effect stream of one primary in one term. */
 class Stream {
-  /** Bytes of it that are in batches. */
+  /** The bytes of the stream that are in closed batches. */
   closed = 0;
-  /** Bytes of the open batch that were read. */
+  /** The bytes of the open batch that have been parsed. */
   read = 0;
-  /** The place of the last change, by key. */
+  /** The offset of the last change to each key. */
   readonly changed = new Map<string, number>();
-  /** The place of the last change of all keys. */
+  /** The offset of the last change that affected all keys. */
   changedAll = 0;
-  /** The place of the last change of any key. */
+  /** The offset of the last change to any key. */
   newest = 0;
-  /** Whole units end at these places, in these entries; ascending. */
+  /** The entries that complete an execution unit, with their end offsets, in ascending order. */
   readonly entries: { readonly end: number; readonly index: number; readonly term: number }[] = [];
-  /** Bytes that Raft was given. */
+  /** The bytes that were proposed to Raft. */
   proposed = 0;
 
-  /** Reads what was recorded since the last call. */
+  /** Parses the effects recorded since the last call. */
   follow(effects: ByteWriter): void {
     const reader = new ByteReader(effects.bytes, this.read, effects.length);
     while (reader.left > 0) {
@@ -81,7 +81,7 @@ class Stream {
     else this.changed.set(key, this.newest);
   }
 
-  /** What a command on `keys` (null: on all) depends on. */
+  /** Returns the offset that a command on `keys` depends on. Null means all keys. */
   of(keys: readonly string[] | null): number {
     if (keys === null) return this.newest;
     let place = this.changedAll;
@@ -93,11 +93,11 @@ class Stream {
 export class Taint {
   readonly #checks: Checks;
   readonly #readsByLog: boolean;
-  /** Of the primary's present term. */
+  /** The stream of each primary's current term. */
   readonly #streams = new Map<SimMember, Stream>();
-  /** A command has begun to run on the keyspace, and its reply is not finished. */
+  /** True while a command runs on the keyspace and its reply is not finished. */
   #running = false;
-  /** Replies that were checked and depended on something. */
+  /** The number of checked replies that had a dependency. */
   checked = 0;
 
   constructor(checks: Checks, readsByLog: boolean) {
@@ -105,7 +105,7 @@ export class Taint {
     this.#readsByLog = readsByLog;
   }
 
-  /** Watches the parts of a member that effects and units go through. */
+  /** Wraps the member's methods that effects and execution units pass through. */
   watch(place: SimMember, member: Member): void {
     const { batches, raft, host } = member;
     const close = batches.close.bind(batches);
@@ -139,35 +139,35 @@ export class Taint {
     };
     const endUnit = host.endUnit.bind(host);
     host.endUnit = (awaited) => {
-      // it may have ended without a reply: somebody was asked, and waits on
+      // The execution unit may have ended without a reply, if a blocked command was retried and keeps waiting.
       this.#running = false;
       endUnit(awaited);
     };
   }
 
-  /** The member begins to serve. */
+  /** Starts a new stream when the member becomes the primary. */
   serves(place: SimMember): void {
     this.#streams.set(place, new Stream());
   }
 
-  /** Watches what a connection's replies depend on and when they leave. */
+  /** Tracks the dependencies of a connection's replies, and checks them when each reply is sent. */
   connected(place: SimMember, member: Member, connection: SimConnection, readOnly: boolean): void {
     const session = member.host.sessions.get(connection.id);
     if (session === undefined) return;
     const { output } = session;
-    /** Of the replies that are finished and have not left. */
+    /** The offsets that the finished but unsent replies depend on. */
     const places: number[] = [];
     const streams: (Stream | undefined)[] = [];
-    /** The end of the log when they were finished. */
+    /** The last log index at the time each of those replies was finished. */
     const logEnds: number[] = [];
-    /** The newest place of the stream when each command had run. */
+    /** The newest stream offset after each command ran. */
     const ranAt: number[] = [];
     let finished = 0;
     const finish = output.finish.bind(output);
     output.finish = (from, index) => {
       const { writer } = output;
       const outcome = outcomeOf(writer.bytes, from);
-      // a script whose command was refused for want of room has not looked at its key
+      // A script command that was refused with OOM did not read its key.
       const wasRefused =
         connection.sent[finished]?.[0] === 'EVAL' &&
         latin1(writer.bytes, from, writer.length).includes('\r\n-OOM');
@@ -215,7 +215,7 @@ export class Taint {
   }
 }
 
-/** What the reply that starts here says, as far as it matters: an error, a null array, or anything else. */
+/** Classifies the reply that starts at `from` as an error, a null array or anything else. */
 function outcomeOf(bytes: Uint8Array, from: number): 'error' | 'null' | 'other' {
   const type = String.fromCharCode(bytes[from]);
   if (type === '-') return 'error';
@@ -225,8 +225,8 @@ function outcomeOf(bytes: Uint8Array, from: number): 'error' | 'null' | 'other' 
 const MINUS = 0x2d;
 
 /**
- * What an EXEC depends on that did nothing, the command after those in `ranAt`: one of the keys has changed since it
- * was watched, and who knows which of them the member looked at.
+ * Returns the offset that an aborted EXEC depends on. The EXEC is the command after those in `ranAt`. It is unknown
+ * which changed key the member checked, so this uses the earliest change to a watched key.
  */
 function aborted(
   stream: Stream,
@@ -245,8 +245,8 @@ function aborted(
 }
 
 /**
- * The keys that command `at` of a connection depends on; null for all. An EXEC that ran depends on those that are
- * watched and on those of what was queued.
+ * Returns the keys that command `at` of a connection depends on, or null for all keys. An EXEC that ran depends on the
+ * watched keys and on the keys of the queued commands.
  */
 function keysOf(
   sent: readonly (readonly string[])[],
@@ -290,6 +290,6 @@ function readBytes(reader: ByteReader, bytes: Uint8Array): string {
   const length = readInteger(reader);
   const start = reader.skip(length);
   const text = latin1(bytes, start, start + length);
-  // all clients are in the same database
+  // All clients use the same database.
   return ownNameOf(text) ?? text;
 }

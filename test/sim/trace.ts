@@ -1,6 +1,6 @@
 /**
- * The trace of a run: a hash over all that happened, in order, and for people its lines. Equal hashes of one seed
- * mean that it did the same again.
+ * Records the trace of a run: a hash of all events in order, and optionally a printed line for each. Equal hashes for
+ * one seed show that the run was repeated exactly.
  */
 import type { World } from './parts/world.ts';
 
@@ -24,12 +24,12 @@ export class Trace {
     return (this.#hash >>> 0).toString(16).padStart(8, '0');
   }
 
-  /** How much was mixed into the hash. */
+  /** The number of events mixed into the hash. */
   get events(): number {
     return this.#events;
   }
 
-  /** Something happened that these two numbers tell apart from other things. */
+  /** Mixes an event, identified by two numbers, into the hash. */
   mix(a: number, b: number): void {
     this.#events++;
     let hash = this.#hash;
@@ -38,13 +38,13 @@ export class Trace {
     this.#hash = Math.imul(hash ^ b, 0x01000193);
   }
 
-  /** Something that people want to see: `who` did or met `event`. */
+  /** Records an `event` of `who`, and prints it if tracing is on. */
   note(who: string, event: string): void {
     this.mix(who.charCodeAt(who.length - 1), event.length);
     if (this.level !== 'none') this.#line(who, event);
   }
 
-  /** One of a great many: shown with `messages` alone. */
+  /** Prints a frequent event, only at the `messages` level. */
   detail(who: string, event: () => string): void {
     if (this.level === 'messages') this.#line(who, event());
   }

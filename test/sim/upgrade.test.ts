@@ -1,4 +1,4 @@
-/** Members of two versions in one shard: an older one is sent nothing that it does not read. */
+/** Tests a shard with members of two versions. An older member must receive nothing that it cannot read. */
 import { expect, test } from 'vitest';
 import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
 import { readVersion } from '#node/snapshot/format.ts';
@@ -30,12 +30,12 @@ function logged(shard: SimShard): (boolean | undefined)[] {
   return shard.members.map(({ member }) => member?.ownership.logged);
 }
 
-/** What each member knows that the log may hold. */
+/** Returns the format level that each member has recorded for the log. */
 function levels(shard: SimShard): (number | undefined)[] {
   return shard.members.map(({ member }) => member?.formatLevel);
 }
 
-test('nothing new is written before every member reads it; then who owns the slots is logged', () => {
+test('no new format is written until every member can read it; then slot ownership is logged', () => {
   const shard = new SimShard({ seed: 61, formatLevel: 0, limits: { snapshotLogBytes: 4096 } });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -56,7 +56,7 @@ test('nothing new is written before every member reads it; then who owns the slo
   pass(shard, 1500);
   shard.formatLevels.set(log.id, FORMAT_LEVEL);
   pass(shard, 1500);
-  // it may be coming back as another version
+  // A member that is down could restart with a different version.
   write(shard, client, 1);
   expect(logged(shard)).toEqual([false, false, undefined]);
   shard.start(log);
@@ -72,26 +72,26 @@ test('nothing new is written before every member reads it; then who owns the slo
     shard.start(place);
   }
   pass(shard, 3000);
-  // from the files: the logs do not reach back to the entries
+  // The state comes from the snapshots, because the logs no longer contain those entries.
   expect(logged(shard)).toEqual([true, true, true]);
   expect(levels(shard)).toEqual([FORMAT_LEVEL, FORMAT_LEVEL, FORMAT_LEVEL]);
   expect(second.member?.ownership.ranges).toEqual([{ first: 0, last: 16383, epoch: 1 }]);
 });
 
-test('a member that was set back to an older version stops where it is, and goes on as a newer one', () => {
+test('a downgraded member stops replicating, and catches up after it is upgraded again', () => {
   const shard = new SimShard({ seed: 62, formatLevel: 0 });
   const primary = shard.ready();
   const client = shard.connect(primary);
   const replica = shard.members.find((place) => place.kind === 'data' && place !== primary);
   if (replica === undefined) throw new Error('there is a replica');
   pass(shard, 1000);
-  // the entry is proposed, and the replica is gone before it has it
+  // The entry is proposed, and the replica crashes before it receives it.
   shard.network.cut(primary.id, replica.id);
   for (const { id } of shard.members) shard.formatLevels.set(id, FORMAT_LEVEL);
   const { member } = primary;
   const before = member?.raft.lastIndex ?? 0;
   expect(shard.world.runWhile(() => (member?.raft.lastIndex ?? 0) > before, 1000)).toBe(true);
-  // what was sent does not arrive
+  // Let the cut link drop the frames in flight.
   pass(shard, 5);
   shard.crash(replica);
   shard.formatLevels.set(replica.id, 0);

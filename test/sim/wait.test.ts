@@ -1,4 +1,7 @@
-/** WAIT and WAITAOF on a simulated shard: they count disks, block without polling, and survive no change of role. */
+/**
+ * Tests WAIT and WAITAOF on a simulated shard. They count the members that have synced a write, block without polling,
+ * and end when the primary steps down.
+ */
 import { expect, test } from 'vitest';
 import { pass } from './clients/ask.ts';
 import { ReplyError, type SimConnection } from './clients/client.ts';
@@ -28,7 +31,7 @@ function setUp(seed: number, durability: 'sync' | 'async' = 'sync'): Setting {
   return { shard, primary, replica, log, client: shard.connect(primary) };
 }
 
-test('a log member is no replica, and WAIT waits for the replica beyond the majority', () => {
+test('WAIT does not count a log member, and waits for the replica even after the commit', () => {
   const { shard, replica, client } = setUp(1);
   replica.disk.stuck = true;
   client.command('SET', 'k', 'v');
@@ -41,7 +44,7 @@ test('a log member is no replica, and WAIT waits for the replica beyond the majo
   expect(client.replies).toEqual(['OK', 1, 'PONG']);
 });
 
-test('with sync WAITAOF tells whether the majority of a reply had the primary in it', () => {
+test('sync: WAITAOF reports whether the primary itself has synced an acknowledged write', () => {
   const { shard, primary, client } = setUp(2);
   primary.disk.stuck = true;
   client.command('SET', 'k', 'v');
@@ -55,7 +58,7 @@ test('with sync WAITAOF tells whether the majority of a reply had the primary in
   expect(client.replies).toEqual(['OK', [0, 1], [1, 1]]);
 });
 
-test('with async WAIT is what makes sure of a write', () => {
+test('async: WAIT and WAITAOF confirm that a write is durable', () => {
   const { shard, replica, log, client } = setUp(3, 'async');
   replica.disk.stuck = true;
   log.disk.stuck = true;
@@ -71,7 +74,7 @@ test('with async WAIT is what makes sure of a write', () => {
   expect(client.replies).toEqual(['OK', 0, [1, 1]]);
 });
 
-test('a write of the batch that is still open counts as nowhere', () => {
+test('a write in the open batch counts as stored on no member', () => {
   const { shard, primary, client } = setUp(4, 'async');
   primary.disk.stuck = true;
   client.command('SET', 'a', '1');
@@ -86,7 +89,7 @@ test('a write of the batch that is still open counts as nowhere', () => {
   expect(client.replies.at(-1)).toEqual([1, 1]);
 });
 
-test('a connection that wrote nothing counts the replicas that are there', () => {
+test('WAIT on a connection without writes counts the available replicas', () => {
   const { shard, client } = setUp(5);
   client.command('WAIT', '1', '0');
   client.command('WAIT', '2', '50');
@@ -96,7 +99,7 @@ test('a connection that wrote nothing counts the replicas that are there', () =>
   expect(client.replies).toEqual([1, 1]);
 });
 
-test('it waits for its own writes, not for those of others', () => {
+test('WAIT waits only for the writes of its own connection', () => {
   const { shard, primary, replica, client } = setUp(6);
   client.command('SET', 'k', 'v');
   pass(shard, 20);
@@ -111,7 +114,7 @@ test('it waits for its own writes, not for those of others', () => {
   expect(client.replies).toEqual(['OK', 1]);
 });
 
-test('W5: without a lease it answers nothing', () => {
+test('W5: WAIT sends no reply without a lease', () => {
   const { shard, primary, client } = setUp(7, 'async');
   client.command('SET', 'k', 'v');
   pass(shard, 50);
@@ -125,7 +128,7 @@ test('W5: without a lease it answers nothing', () => {
   expect(client.replies).toEqual(['OK']);
 });
 
-test('W6: a step-down unblocks it', async () => {
+test('W6: a step-down unblocks WAIT', async () => {
   const { shard, primary, replica, client } = setUp(8);
   client.command('WAIT', '2', '0');
   pass(shard, 10);
@@ -142,7 +145,7 @@ test('W6: a step-down unblocks it', async () => {
   expect(client.closedByMember).toBe(false);
 });
 
-test('async: a connection whose writes may be lost is closed, so that WAIT never counts others for them', () => {
+test('async: a connection whose writes may be lost is closed, so that WAIT never confirms them', () => {
   const { shard, primary, client } = setUp(9, 'async');
   client.command('SET', 'kept', '1');
   const idle = shard.connect(primary);
@@ -160,7 +163,7 @@ test('async: a connection whose writes may be lost is closed, so that WAIT never
   expect(idle.closedByMember).toBe(false);
 });
 
-test('a blocked command is asked when a log got further on disk, and at its deadline, not in between', () => {
+test('a blocked WAIT is rechecked only when a log advances on disk and at its deadline', () => {
   const { shard, primary, replica, client } = setUp(11);
   const raft = primary.member?.raft;
   if (raft === undefined) throw new Error('it runs');
@@ -188,7 +191,7 @@ test('a blocked command is asked when a log got further on disk, and at its dead
   expect(asked).toBeLessThan(10);
 });
 
-test('INFO counts who is blocked', () => {
+test('INFO counts a client in WAIT as blocked', () => {
   const { shard, primary, client } = setUp(10);
   client.command('WAIT', '2', '0');
   const other = shard.connect(primary);

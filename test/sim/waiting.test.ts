@@ -1,4 +1,4 @@
-/** Commands that wait for keys (BLPOP…) on a simulated shard: changes of role, pauses, and many that wait. */
+/** Tests blocking commands such as BLPOP on a simulated shard, with role changes, pauses and many blocked clients. */
 import { expect, test } from 'vitest';
 import { ReplyError, type SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
@@ -28,7 +28,7 @@ function setUp(seed: number): Setting {
   return { shard, primary, waiting, writer: shard.connect(primary), pass };
 }
 
-test('W6: a step-down sends away who waits, and closes who was served by a write that nobody will commit', () => {
+test('W6: a step-down unblocks waiting clients, and disconnects those served by an uncommitted write', () => {
   const { shard, primary, waiting, writer, pass } = setUp(1);
   const patient = shard.connect(primary);
   patient.command('BLPOP', 'other', '0');
@@ -44,7 +44,7 @@ test('W6: a step-down sends away who waits, and closes who was served by a write
   expect([patient.replies, patient.closedByMember]).toEqual([[UNBLOCKED], false]);
 });
 
-test('a write and what it gives to who waits are in one entry', () => {
+test('a write and the pop that it triggers for a blocked client are in one entry', () => {
   const { shard, primary, waiting, writer, pass } = setUp(2);
   const before = primary.member?.raft.lastIndex ?? 0;
   writer.command('RPUSH', 'k', 'a');
@@ -54,7 +54,7 @@ test('a write and what it gives to who waits are in one entry', () => {
   expect(shard.members.map(({ member }) => member?.keyspace.size ?? 0)).toEqual([0, 0, 0]);
 });
 
-test('CLIENT PAUSE holds who waits as well', () => {
+test('CLIENT PAUSE also delays serving blocked clients', () => {
   const { waiting, writer, pass } = setUp(3);
   for (const line of ['MULTI', 'RPUSH k a', 'CLIENT PAUSE 300 WRITE', 'EXEC']) {
     writer.command(...line.split(' '));
@@ -66,7 +66,7 @@ test('CLIENT PAUSE holds who waits as well', () => {
   expect(waiting.replies).toEqual([['k', 'a']]);
 });
 
-test('of very many that wait some are served in later turns, in the same order', () => {
+test('many blocked clients are served in order, across several event-loop iterations', () => {
   const { shard, primary, waiting, writer, pass } = setUp(4);
   const others = Array.from({ length: 2500 }, () => shard.connect(primary));
   for (const other of others) other.command('BLPOP', 'k', '0');
@@ -77,7 +77,7 @@ test('of very many that wait some are served in later turns, in the same order',
   expect(order).toEqual([...others.map((_, i) => String(i)), 'last']);
 });
 
-test('INFO and CLIENT LIST show who waits', () => {
+test('INFO and CLIENT LIST show blocked clients', () => {
   const { waiting, writer, pass } = setUp(5);
   writer.command('INFO', 'clients');
   writer.command('CLIENT', 'LIST');

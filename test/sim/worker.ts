@@ -1,6 +1,6 @@
 /**
- * A thread that runs seeds: gets ranges of them, answers with their results. With a mutant its bug is planted before
- * anything of the program is loaded.
+ * A worker thread that receives ranges of simulator seeds and returns their results. If a mutant is given, the thread
+ * plants it before it loads any product code.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import type { RunResult } from './run.ts';
@@ -15,7 +15,7 @@ export interface Order {
 export interface WorkerData {
   /** The name of a mutant, '' for none. */
   readonly mutant: string;
-  /** Slots move between several shards (migration/run.ts). */
+  /** If true, runs slot migrations between several shards (migration/run.ts). */
   readonly moves: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * A whole shard in one process: members with simulated disks, links and clocks, and connections of clients. What a
- * crash takes away is the member; its disk stays, until it is lost or found damaged.
+ * Simulates a whole shard in one process: members with simulated disks, links and clocks, and client connections. A
+ * crash ends a member's process. Its disk remains until it is lost or found to be damaged.
  *
- * Everything that happens to a member comes in by {@link SimShard.deliver}: a member that is paused gets it when it
- * goes on, one that was crashed meanwhile never does.
+ * Every event reaches a member through {@link SimShard.deliver}. A paused member receives the event when it resumes,
+ * and a member that has crashed meanwhile never receives it.
  */
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
@@ -52,45 +52,45 @@ export const OPEN_ACCESS: Settings = {
 
 export interface ShardOptions {
   readonly seed: number;
-  /** Kinds of the first voters; two data members and a log member when absent. */
+  /** The kinds of the first voters. Defaults to two data members and a log member. */
   readonly kinds?: readonly Kind[];
   readonly limits?: Partial<MemberLimits>;
   readonly electionTimeoutMs?: number;
-  /** `sync` when absent. */
+  /** Defaults to `sync`. */
   readonly durability?: 'sync' | 'async';
-  /** `lease` when absent. */
+  /** Defaults to `lease`. */
   readonly reads?: 'lease' | 'log';
-  /** `true` when absent; false for a plain Redis. */
+  /** False for standalone mode. Defaults to true. */
   readonly clusterMode?: boolean;
-  /** The command table; that of engine version 7.2 with the test commands when absent. */
+  /** The command table. Defaults to that of engine version 7.2, with the test commands. */
   readonly commands?: CommandIndex;
-  /** That of all connections, as if they had selected it. */
+  /** The database that every connection starts in. */
   readonly database?: number;
-  /** Clients come by way of a porter (io-thread.ts). */
+  /** If true, clients connect through a simulated I/O thread (io-thread.ts). */
   readonly porters?: boolean;
-  /** By how much a monotonic clock may be fast or slow, as a part of 1; 0.01 when absent. */
+  /** The maximum rate error of a monotonic clock, as a fraction. Defaults to 0.01. */
   readonly drift?: number;
-  /** By how much a wall clock is off, at most. */
+  /** The maximum error of a wall clock. */
   readonly wallErrorMs?: number;
-  /** Bytes of entries in one write to a disk. */
+  /** The maximum bytes of entries in one disk write. */
   readonly maxBatchBytes?: number;
-  /** What members read of the log at first; all there is when absent. */
+  /** The format level that members can read at first. Defaults to the newest. */
   readonly formatLevel?: number;
-  /** Members have a pulse, for stalls of up to so long; none when absent. */
+  /** If set, members have a heartbeat thread that covers stalls of up to this length. */
   readonly maxStallMs?: number;
-  /** The snapshot file that the shard begins with, of index and term 1, for these voters. Absent: it begins empty. */
+  /** Returns the initial snapshot for these voters, at index 1 and term 1. By default the shard starts empty. */
   readonly begin?: (voters: readonly string[]) => Uint8Array;
-  /** Which shard of several it is; absent: the only one. */
+  /** The shard's part in a cluster of several shards. By default it is the only shard. */
   readonly part?: ClusterPart;
 }
 
-/** A shard among others in one world. */
+/** The settings of a shard that shares its simulated world with other shards. */
 export interface ClusterPart {
   readonly shard: string;
   readonly slots: readonly (readonly [number, number])[];
   readonly world: World;
   readonly network: SimNetwork;
-  /** Members that the others have. */
+  /** The number of members in the shards that were created before this one. */
   readonly before: number;
 }
 
@@ -99,11 +99,11 @@ const ALL_SLOTS: ClusterPart['slots'] = [[0, 16383]];
 export class SimShard {
   readonly world: World;
   readonly network: SimNetwork;
-  /** Null when members have none. */
+  /** Null if members have no heartbeat thread. */
   readonly pulses: SimPulses | null;
-  /** All there ever were, in the order of their joining. */
+  /** Every member that the shard ever had, in the order of joining. */
   readonly members: SimMember[] = [];
-  /** Told of each member that stopped by itself. */
+  /** Called when a member stops itself. */
   onStopped: (place: SimMember) => void = () => {};
   /** Called when a member skips committed data that does not fit. A correct primary never logs such data. */
   onConflict: (place: SimMember, index: number, reason: string) => void = (
@@ -113,12 +113,12 @@ export class SimShard {
   ) => {
     throw new Error(`every entry fits the keyspace: {${place.name} at ${index}: ${reason}}`);
   };
-  /** Told of all that happens. */
+  /** Receives all events. */
   observer: Observer = NO_OBSERVER;
   readonly options: ShardOptions;
   /** memberIds of the first voters. */
   readonly #voters: readonly string[];
-  /** By memberId what each reads of the log. */
+  /** The format level that each member can read, by memberId. */
   readonly formatLevels = new Map<string, number>();
   readonly #logMembers = new Set<string>();
   readonly #maps = new Map<SlotMap, SimMember>();
@@ -159,12 +159,12 @@ export class SimShard {
     return this.options.part?.slots ?? ALL_SLOTS;
   }
 
-  /** All members hear of this, some time. */
+  /** Delivers a shard descriptor to all members that receive gossip. */
   learn(descriptor: ShardDescriptor): void {
     for (const [map, { hearsGossip }] of this.#maps) if (hearsGossip) map.apply(descriptor);
   }
 
-  /** Makes a place with an empty disk and a new memberId; nothing runs there yet. */
+  /** Adds a member with an empty disk and a new memberId. Does not start it. */
   add(
     kind: Kind,
     id = newId(this.members.length + 1 + (this.options.part?.before ?? 0)),
@@ -187,7 +187,7 @@ export class SimShard {
     return place;
   }
 
-  /** Starts the member on what its disk holds; false when the disk is found damaged. */
+  /** Starts the member from its disk. Returns false if the disk is found to be damaged. */
   start(place: SimMember): boolean {
     invariant(place.member === null, 'a member is started once');
     invariant(!place.lost && !place.retired, 'what is lost does not come back');
@@ -221,14 +221,14 @@ export class SimShard {
     return true;
   }
 
-  /** The process is gone, or with `power` the machine, with what was not synced. */
+  /** Kills the process, or cuts the machine's power if `power` is true. Unsynced data may be lost. */
   crash(place: SimMember, power = true): void {
     if (place.member !== null) this.observer.note(place, power ? 'loses power' : 'is killed');
     this.#end(place);
     place.disk.crash(power);
   }
 
-  /** The process does nothing for so long; what is for its member waits. */
+  /** Freezes the whole process for `durationMs`. Events for the member are queued. */
   pause(place: SimMember, durationMs: number): void {
     if (place.member === null) return;
     place.frozenUntilMs = Math.max(place.frozenUntilMs, this.world.nowMs + durationMs);
@@ -236,7 +236,7 @@ export class SimShard {
     this.stall(place, durationMs);
   }
 
-  /** The member's command thread does nothing for so long; what is for it waits. Its pulse goes on. */
+  /** Stalls the member's command thread for `durationMs` and queues its events. Its heartbeat thread keeps running. */
   stall(place: SimMember, durationMs: number): void {
     if (place.member === null) return;
     place.pausedUntilMs = Math.max(place.pausedUntilMs, this.world.nowMs + durationMs);
@@ -246,15 +246,15 @@ export class SimShard {
     });
   }
 
-  /** A member that is stalled goes on, if its process does. */
+  /** Ends a stall, unless the whole process is frozen. */
   endStall(place: SimMember): void {
     place.pausedUntilMs = place.frozenUntilMs;
     this.#goOn(place);
   }
 
   /**
-   * The whole machine stands still for so long, its monotonic clock too, and with `wallStands` the other one: then
-   * nothing on it shows that it stood.
+   * Suspends the whole machine for `durationMs`, including its monotonic clock. With `wallStands` the wall clock stops
+   * too, so the member cannot detect the suspension.
    */
   suspend(place: SimMember, durationMs: number, wallStands = false): void {
     if (place.member === null) return;
@@ -268,7 +268,7 @@ export class SimShard {
     this.pause(place, durationMs);
   }
 
-  /** Runs `run` on the member, now or at the end of its pause, if it has not ended by then. */
+  /** Runs `run` on the member, now or when its pause ends. Does nothing if the process has exited by then. */
   deliver(
     place: SimMember,
     generation: number,
@@ -283,7 +283,7 @@ export class SimShard {
     }
   }
 
-  /** Calls `run` on the member as its admin interface would: now, if it runs. */
+  /** Calls `run` on the member immediately, as the admin API would. Returns null if the member is down or paused. */
   ask<T>(place: SimMember, run: (member: Member) => T): T | null {
     if (place.member === null || place.pausedUntilMs > this.world.nowMs) return null;
     let result: T | null = null;
@@ -294,7 +294,7 @@ export class SimShard {
     return result;
   }
 
-  /** The name of a memberId, for people. */
+  /** Returns the display name for a memberId. */
   nameOf(id: string): string {
     return this.members.find((place) => place.id === id)?.name ?? '-';
   }
@@ -304,11 +304,12 @@ export class SimShard {
     return this.members.find(({ member }) => member?.state === 'primary');
   }
 
-  /** Waits for a serving primary that admits users. */
+  /** Runs the simulation until a primary is serving and accepts users. */
   ready(limitMs = 5000): SimMember {
     const leads = (): SimMember | undefined =>
       this.members.find(({ member }) => member?.raft.ownTermCommitted === true);
-    // a log member that was elected first hands over, and with it goes what it was asked for
+    // If a log member is elected first, it transfers leadership and the proposal may be lost. Propose again in each
+    // term.
     let proposedTerm = 0;
     const done = this.world.runWhile(() => {
       if (this.members.every(({ member }) => (member?.settings ?? null) === null)) {
@@ -338,7 +339,7 @@ export class SimShard {
     return connection;
   }
 
-  /** The memberships that count for anyone who runs or may run again, but for `without`. */
+  /** Returns the memberships used by all members that are running or can restart, except `without`. */
   memberships(without: SimMember | null = null): Membership[] {
     const found: Membership[] = [];
     for (const place of this.members) {
@@ -350,7 +351,7 @@ export class SimShard {
     return found;
   }
 
-  /** All data members that run hold the same at the same index. Empty when they do, else what differs. */
+  /** Compares the digests of running data members that are at the same index. Returns the differences. */
   divergence(): string[] {
     const byIndex = new Map<number, string>();
     const found: string[] = [];
@@ -389,7 +390,7 @@ export class SimShard {
           standDelayMs: 100,
           maxAppendBytes: 1 << 18,
           maxInFlightBytes: 4 << 20,
-          // little, so that memory of entries is used again many times over
+          // The cache is small, so that entry memory is reused many times.
           maxCachedBytes: 1 << 10,
           reader: place.disk,
           freeBytes: () => place.disk.freeBytes,
@@ -478,11 +479,11 @@ export class SimShard {
     if (generation === place.generation) this.observer.looked(place, member);
   }
 
-  /** The member found its disk at fault and exits; somebody starts it again one day. */
+  /** Stops a member that detected a disk fault. It may be restarted later. */
   #stop(place: SimMember, why: string): void {
     this.observer.note(place, `stops: ${why}`);
     this.#end(place);
-    // the queue is gone with the process; what a failed sync left in the page cache is not
+    // The write queue is lost with the process, but data that a failed sync left in the page cache remains.
     place.disk.crash(false);
     this.onStopped(place);
   }
@@ -506,7 +507,7 @@ export class SimShard {
   #goOn(place: SimMember): void {
     if (place.pausedUntilMs > this.world.nowMs) return;
     const { generation, backlog } = place;
-    // an event loop that was held up in the middle of its input reads the rest of it before it looks at its timers
+    // An event loop that was paused while reading input reads the rest before it runs its timers.
     if (this.world.random.chance(0.5)) backlog.sort((a, b) => Number(a.timer) - Number(b.timer));
     while (backlog.length > 0 && generation === place.generation) backlog.shift()?.run();
   }

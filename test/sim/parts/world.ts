@@ -1,6 +1,6 @@
 /**
- * Simulated time: events in the order of true time, and one source of chance. Nothing here reads a real clock;
- * a world with the same seed and the same calls does the same again.
+ * The simulator's event queue and random generator. Events run in order of true (simulated) time. Nothing reads a real
+ * clock, so the same seed and the same calls repeat the same run.
  */
 import { Prng } from '#base/prng.ts';
 
@@ -10,11 +10,11 @@ interface Event {
   readonly run: () => void;
 }
 
-/** True time, events in order of it, and one source of chance. */
+/** True time, the events scheduled in it, and one random generator. */
 export class World {
   readonly random: Prng;
   nowMs = 1000;
-  /** Events that have run. */
+  /** The number of events that have run. */
   events = 0;
   #order = 0;
   #events: Event[] = [];
@@ -29,7 +29,7 @@ export class World {
     this.#push({ atMs: this.nowMs + delayMs, order: this.#order, run });
   }
 
-  /** Runs events until `untilMs` of true time has come. */
+  /** Runs events until true time reaches `untilMs`. */
   runUntil(untilMs: number): void {
     for (let head = this.#events[0]; head !== undefined && head.atMs <= untilMs; ) {
       this.#pop();
@@ -41,7 +41,7 @@ export class World {
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
 
-  /** Runs until `done()` holds; false when it does not within `limitMs`. */
+  /** Runs events until `done()` returns true. Returns false if that does not happen within `limitMs`. */
   runWhile(done: () => boolean, limitMs: number): boolean {
     const endMs = this.nowMs + limitMs;
     while (!done()) {
@@ -56,7 +56,7 @@ export class World {
     return low + (this.random.uint32() / 0x1_0000_0000) * (high - low);
   }
 
-  // a binary heap by time, then order
+  // The queue is a binary heap, ordered by time and then by insertion order.
   #push(event: Event): void {
     const heap = this.#events;
     let at = heap.push(event) - 1;
