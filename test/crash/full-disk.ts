@@ -107,8 +107,8 @@ async function fillOnce(
     if (cluster.restartsOf(name) > 0) ledger.violations.push(`${kind}: ${name} exited`);
   }
   return (
-    `${kind} (${chosen.join(', ')}) for ${Math.round(lastsMs)} ms: ${writes} writes and ${reads} reads succeeded, ` +
-    `${refused} writes refused; writes resumed ${backMs} ms after space was freed`
+    `${kind} (${chosen.join(', ')}) for ${Math.round(lastsMs)} ms: ${writes} writes and ${reads} reads went on, ` +
+    `${refused} writes refused; ${backMs} ms after there was space again one was taken`
   );
 }
 

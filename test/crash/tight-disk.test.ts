@@ -66,7 +66,7 @@ test.runIf(whyNoSmallDisks() === null)(
           await sleep(50);
         }
       }
-      console.log(`${refusals} pipelines had writes refused until disk space was freed`);
+      console.log(`${refusals} times some writes came faster than disks were cleared`);
       client.disconnect();
     } finally {
       await cluster.stop();

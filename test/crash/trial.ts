@@ -178,7 +178,7 @@ export function describeVerdict(verdict: Verdict): string[] {
     `digests at index ${verdict.digestIndex}: ${Object.values(digests).join(' ')}`,
     ...verdict.clientErrors.slice(0, 8).map(([text, count]) => `  ${count} × ${text}`),
   ];
-  if (violations.length === 0) lines.push('no lost writes, no stale reads, no divergence');
+  if (violations.length === 0) lines.push('nothing lost, nothing backwards, no divergence');
   else {
     lines.push(`${violations.length} VIOLATIONS (files kept in ${verdict.directory}):`);
     lines.push(...violations.slice(0, 20).map((text) => `  ${text}`));

@@ -25,8 +25,7 @@ const { values } = parseArgs({
 
 const [seeds, first, jobs] = [values.seeds, values.seed, values.jobs].map(Number);
 for (const number of [seeds, first, jobs]) {
-  if (!Number.isInteger(number) || number < 0)
-    throw new Error('--seeds, --seed and --jobs must be non-negative integers');
+  if (!Number.isInteger(number) || number < 0) throw new Error('seeds, seed and jobs are numbers');
 }
 
 if (values.trace || values.messages) trace();

@@ -171,12 +171,12 @@ test('a deposed primary does not confirm the end of a migration that it never sa
 });
 
 test.each([
-  [3, 'a FLUSHALL waits for slots that come, and is run when they have'],
-  [5, 'a key whose time ends while its slot moves does not come back where the clock is late'],
-  [14, 'slots that go to and fro'],
-  [186, 'a member that has just started sends nobody back who was sent to it'],
-  [302, 'what is lost of the keys is sent again, also while clients write more'],
-  [2046, 'a key that has moved away is in no later snapshot, though it comes due meanwhile'],
+  [3, 'a FLUSHALL waits for incoming slots, and runs after they arrive'],
+  [5, 'a key that expires during migration does not reappear on a target with a late clock'],
+  [14, 'slots migrate back and forth'],
+  [186, 'a member that has just started does not redirect clients back to the source'],
+  [302, 'lost key data is sent again, even while clients keep writing'],
+  [2046, 'an exported key is in no later snapshot, even if it expires meanwhile'],
 ])('migration under random faults, seed %i: %s', (seed) => {
   expect(moveThroughFaults(seed)).toEqual([]);
 });

@@ -66,7 +66,7 @@ async function admit(shard: SimShard, kind: Kind): Promise<SimMember> {
   shard.start(newcomer);
   for (const change of ['add-learner', 'promote'] as const) {
     const leader = shard.members.find(({ member }) => member?.raft.ownTermCommitted === true);
-    if (leader === undefined) throw new Error('nobody leads');
+    if (leader === undefined) throw new Error('no leader');
     const answer = shard.ask(leader, (member) => {
       const { configIndex, term } = member.raft;
       return member.changeMembership({ kind: change, id: newcomer.id }, configIndex, term);

@@ -103,7 +103,7 @@ test('scaling from 1 replica to 2, 0 and 1 under load loses no acknowledged writ
       places.filter((place) => place !== stays),
     );
     expect(places.map(({ member }) => member.kind)).toEqual(['data', 'log', 'log']);
-    expect(shard.ready(10_000), 'who stays serves').toBe(stays.member);
+    expect(shard.ready(10_000), 'the remaining data member serves').toBe(stays.member);
     change(['data'], [places[1]]);
     const primary = shard.ready(10_000);
     const reader = shard.connect(primary);

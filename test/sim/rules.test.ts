@@ -199,7 +199,7 @@ test('W5: a new primary serves only after an entry of its own term is committed'
 const LONG = 'x'.repeat(5000);
 
 for (const [how, rebuilt, commands] of [
-  ['undone', false, [['SET', 'lost', 'v']]],
+  ['rolled back', false, [['SET', 'lost', 'v']]],
   // The old value is too long for the undo log.
   [
     'rebuilt from the log',

@@ -257,7 +257,7 @@ test('a primary that was replaced while paused returns no checkpoint index', () 
     place !== primary && place.member?.state === 'primary';
   world.runWhile(() => members.some(serves), 2500);
   const next = members.find(serves);
-  if (next === undefined) throw new Error('nobody else was elected');
+  if (next === undefined) throw new Error('no other member was elected');
   write(shard, shard.connect(next), 5, 10);
   world.runUntil(primary.pausedUntilMs);
   const answers = new Set<unknown>();

@@ -29,7 +29,7 @@ test('a switchover waits only for disks and links, not for ticks, and loses no r
     const next = shard.members.find(
       (place) => place !== primary && place.member?.raft.role === 'leader',
     );
-    if (next === undefined) throw new Error(`seed ${seed}: nobody leads`);
+    if (next === undefined) throw new Error(`seed ${seed}: no leader`);
     const there = shard.connect(next);
     there.command('SET', 'k', 'after');
     world.runWhile(() => there.replies.length === 1, 1000);
