@@ -150,8 +150,8 @@ export interface UnitBoundaries {
    */
   scriptPaused(): void;
   /**
-   * The keyspace has changes that are not in the recorded effects and cannot be undone. No reply may leave and no other
-   * unit may start until the host has reloaded the keyspace from the log.
+   * The keyspace has changes that are not in the recorded effects and cannot be undone. No reply may be sent and no
+   * other unit may start until the host has reloaded the keyspace from the log.
    */
   reloadKeyspace(): void;
 }

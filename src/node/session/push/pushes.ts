@@ -35,7 +35,7 @@ const JOINED_BYTES = 64 * 1024;
 /** The push waits for what the running unit has read or changed, which is known at its end. */
 const UNDECIDED = Number.POSITIVE_INFINITY;
 
-/** What {@link Pushes} needs of its host. */
+/** The part of the host that {@link Pushes} uses. */
 export interface PushHost {
   readonly clock: Clock;
   readonly statistics: CommandStatistics;

@@ -190,7 +190,7 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly caches = new Caches(this);
   readonly monitors = new Monitors(this);
   readonly lua = luaParts((level, text) => this.logged.push(`${level} ${text}`));
-  /** What scripts have logged. */
+  /** The messages that scripts have logged. */
   readonly logged: string[] = [];
   nowMs = 1_700_000_000_000;
   /** If true, replies wait for {@link commit} as on a real primary. Otherwise a unit is committed when it ends. */

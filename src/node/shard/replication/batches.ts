@@ -13,7 +13,7 @@ import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from './payload.ts';
 
-/** What {@link Batches} needs of Raft. */
+/** The part of Raft that {@link Batches} uses. */
 export interface Proposer {
   readonly term: number;
   /** Copies `payload`. */
