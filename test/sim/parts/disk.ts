@@ -35,7 +35,7 @@ interface Request {
   done: number;
 }
 
-/** What one batch does to the log. */
+/** The changes that one batch makes to the log. */
 interface Step {
   hardState: HardState | null;
   readonly restart: Persist['restart'];
