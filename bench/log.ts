@@ -1,8 +1,9 @@
 /**
- * What one durable append costs here, and what the log makes of it. `node bench/log.ts [DIRECTORY] [SECONDS]`
+ * Measures the cost of a durable append on this disk, and the throughput of the log: `node bench/log.ts [DIRECTORY]
+ * [SECONDS]`.
  *
- * First single writes of 4 KiB in three ways: preallocated with O_DSYNC (what the log does), preallocated
- * with fdatasync, growing with fdatasync. Then the log itself with 1 to 256 requests under way.
+ * It first measures single 4 KiB writes in three ways: preallocated with O_DSYNC (as the log does), preallocated with
+ * fdatasync, and growing with fdatasync. It then measures the log with 1 to 256 requests in flight.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -79,7 +80,7 @@ async function log(inFlight: number): Promise<void> {
   latenciesMs.sort((a, b) => a - b);
   const median = latenciesMs[Math.floor(count / 2)];
   const high = latenciesMs[Math.floor(count * 0.99)];
-  report(`log, ${inFlight} under way`, count, elapsedMs, syncs, appendedBytes);
+  report(`log, ${inFlight} in flight`, count, elapsedMs, syncs, appendedBytes);
   console.log(`${' '.repeat(34)}p50 ${median.toFixed(2)} ms, p99 ${high.toFixed(2)} ms`);
   await log.close();
 }

@@ -1,6 +1,6 @@
 /**
- * `npm run bench [-- CASE…]`: ours against redis-server and valkey-server, in the same run on the same
- * machine. A case is GROUP:CASE or a beginning of it; tables go to stdout, what goes on to stderr.
+ * Implements `npm run bench [-- CASE…]`, which compares Holdfast with redis-server and valkey-server in one run on the
+ * same machine. CASE is GROUP:CASE or a prefix of it. Tables go to stdout and progress goes to stderr.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
@@ -84,13 +84,13 @@ const { values, positionals } = parseArgs({
   },
 });
 
-/** What all tables of this run have in common. */
+/** Describes the settings, versions and machine of this run. */
 function describeRun({ rounds, seconds, scale }: Settings, peers: readonly Program[]): string {
   const versions = PEERS.map((peer) => {
     return peers.includes(peer) ? `${peer} ${versionOf(peer)}` : `no ${peer} on this machine`;
   });
   const machine = `${PROCESSORS} × ${cpus()[0]?.model.trim() ?? 'CPU'}, ${describePinning()}`;
-  const size = scale === 1 ? '' : ` Numbers of items × ${scale}.`;
+  const size = scale === 1 ? '' : ` Item counts are scaled by ${scale}.`;
   return `Medians of ${rounds} rounds of ${seconds} s. Node ${process.versions.node}, ${versions.join(', ')}; ${machine}.${size}`;
 }
 
@@ -98,7 +98,7 @@ function minutes(sinceMs: number): string {
   return `${((performance.now() - sinceMs) / 60_000).toFixed(1)} min`;
 }
 
-/** Null when a name means nothing; said what there is. */
+/** Returns the selected cases. If a selector matches nothing, prints the available cases and returns null. */
 function chosenCases(): Map<Group, string[]> | null {
   try {
     return select(GROUPS, positionals, values.full);
@@ -130,7 +130,9 @@ async function main(): Promise<void> {
   };
   const peers = PEERS.filter((peer) => versionOf(peer) !== null);
   for (const missing of PEERS.filter((peer) => !peers.includes(peer))) {
-    process.stderr.write(`${missing} is not there (bin/setup --bench): its columns are left out\n`);
+    process.stderr.write(
+      `${missing} is not installed, so its columns are omitted; run bin/setup --bench\n`,
+    );
   }
   mkdirSync(values.directory, { recursive: true });
   const directory = mkdtempSync(join(values.directory, 'holdfast-bench-'));
@@ -146,12 +148,12 @@ async function main(): Promise<void> {
       const text = await group.run({ settings, cases, directory: own, peers });
       process.stdout.write(`\n## ${group.name}\n\n${text}\n`);
     } catch (error) {
-      // the others may still say something
+      // Continue with the remaining groups.
       process.stderr.write(`${group.name} failed: ${(error as Error).stack ?? String(error)}\n`);
       process.exitCode = 1;
     }
     process.stderr.write(`${group.name}: ${minutes(groupStartMs)}\n`);
-    // the disk may not hold what several groups leave
+    // The disk may be too small for the files of several groups.
     rmSync(own, { recursive: true, force: true });
   }
   process.stderr.write(`all: ${minutes(startMs)}\n`);

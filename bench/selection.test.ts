@@ -16,12 +16,12 @@ function chosen(selectors: string[], full = false): Record<string, string[]> {
   );
 }
 
-test('without a name the usual cases run, with --full all', () => {
+test('without a selector the default cases run, and with --full all cases', () => {
   expect(chosen([])).toEqual({ load: ['get-p1', 'get-p16'], memory: ['set'] });
   expect(chosen([], true)['load']).toHaveLength(4);
 });
 
-test('a name means one case, a beginning the usual ones, words stay whole', () => {
+test('a full name selects one case, and a whole-word prefix selects the matching default cases', () => {
   expect(chosen(['load:get-p16'])).toEqual({ load: ['get-p16'] });
   expect(chosen(['load:get'])).toEqual({ load: ['get-p1', 'get-p16'] });
   expect(chosen(['load:get'], true)).toEqual({ load: ['get-p1', 'get-p16', 'get-p16-1k'] });

@@ -1,4 +1,4 @@
-/** Which cases are meant: `GROUP:CASE`, or any beginning of it that ends where a word ends. */
+/** Selects benchmark cases by `GROUP:CASE`, or by a prefix of it that ends at a word boundary. */
 
 export interface Selectable {
   readonly name: string;
@@ -7,9 +7,9 @@ export interface Selectable {
 }
 
 /**
- * The cases to run by group, in the groups' order. A selector that names a case means that case; a
- * beginning means the usual cases that begin so or, when there is none, all that do. With `full` nothing
- * is left out as unusual. Throws for a selector that means nothing.
+ * Returns the cases to run by group, in the order of `groups`. A full name selects that case. A prefix selects the
+ * matching default cases or, if there are none or `full` is set, all matching cases. Throws if a selector matches
+ * nothing.
  */
 export function select<G extends Selectable>(
   groups: readonly G[],
@@ -22,7 +22,7 @@ export function select<G extends Selectable>(
     if (found.length === 0) {
       const names = groups.map(({ name, usual }) => `${name}: ${usual.join(' ')}`).join('\n');
       throw new Error(
-        `there is no case ${selector}; there are (--list --full names all):\n${names}`,
+        `unknown case ${selector}; the default cases are (--list --full shows all):\n${names}`,
       );
     }
     for (const name of found) chosen.add(name);

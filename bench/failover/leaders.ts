@@ -1,4 +1,4 @@
-/** How often somebody became primary, by what the members' processes said. */
+/** Counts how often a member became the primary, according to the members' log files. */
 import { readFileSync } from 'node:fs';
 
 export function countPrimaries(logFiles: readonly string[]): number {

@@ -1,7 +1,6 @@
 /**
- * A client that finds the primary by itself, as quickly as a client can: it follows MOVED at once, and when its
- * connection breaks or it is told that there is no primary it asks the next member, until one answers. One command
- * at a time.
+ * A minimal client that finds the primary as fast as possible. It follows MOVED immediately, and tries the next member
+ * if its connection breaks or it receives an error. It sends one command at a time.
  */
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from '#local/cluster.ts';
@@ -19,7 +18,7 @@ export class Seeker {
     this.#endpoints = endpoints;
   }
 
-  /** Sends an inline command until somebody does it; the reply as it came, null once closed. */
+  /** Retries an inline command until it succeeds. Returns the raw reply, or null once the client is closed. */
   async command(line: string): Promise<string | null> {
     while (!this.#closed) {
       const reply = await this.#ask(line);
@@ -47,7 +46,7 @@ export class Seeker {
     this.#socket = null;
   }
 
-  /** Null when there is no answer. */
+  /** Resolves with null on a timeout or a connection failure. */
   #ask(line: string): Promise<string | null> {
     const { host, port } = this.#endpoints[this.#at];
     const socket = (this.#socket ??= connect({ host, port, noDelay: true }));
@@ -56,7 +55,7 @@ export class Seeker {
       const done = (reply: string | null): void => {
         clearTimeout(timer);
         socket.removeAllListeners();
-        // a socket whose end nobody hears of would throw
+        // An 'error' event without a listener would throw.
         socket.on('error', () => {});
         if (reply === null) this.#drop();
         resolve(reply);
@@ -73,7 +72,7 @@ export class Seeker {
   }
 }
 
-/** A line, or a bulk string of one line. */
+/** Returns true if `text` is a complete line or a complete single-line bulk string. */
 function isWhole(text: string): boolean {
   if (!text.endsWith('\r\n')) return false;
   return !text.startsWith('$') || text.startsWith('$-1') || text.split('\r\n').length === 3;

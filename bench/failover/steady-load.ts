@@ -1,4 +1,4 @@
-/** A writer for each key and a few readers, at full speed, that note when what was acknowledged. */
+/** Runs one writer per key and a few readers at full speed, and measures the gaps between acknowledged writes. */
 import type { Endpoint } from '#local/cluster.ts';
 import { Seeker } from './seeker.ts';
 
@@ -6,11 +6,11 @@ const WRITERS = 16;
 const READERS = 4;
 const WRITTEN_WITHIN_MS = 60_000;
 
-/** Times without an acknowledged write, in milliseconds. */
+/** The longest gaps without an acknowledged write, in milliseconds. */
 export interface Pause {
-  /** No writer had one. */
+  /** The longest time in which no writer received an acknowledgment. */
   readonly allMs: number;
-  /** The writer that waited longest. */
+  /** The longest wait of any single writer. */
   readonly longestMs: number;
 }
 
@@ -35,15 +35,15 @@ export class SteadyLoad {
     );
   }
 
-  /** Pauses are measured anew. */
+  /** Resets the measured pauses. */
   mark(): void {
     this.#allMs = 0;
     this.#longestMs = 0;
   }
 
   /**
-   * Resolves with the longest pauses since {@link mark} when every writer has begun and ended a write after now: an
-   * answer that was on its way already says nothing of who serves.
+   * Resolves with the longest pauses since {@link mark}, once every writer has started and completed a new write. A
+   * reply that was already in flight does not show that the shard is available.
    */
   async pauseUntilWritten(): Promise<Pause> {
     const sinceMs = performance.now();

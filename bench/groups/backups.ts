@@ -1,6 +1,6 @@
 /**
- * A backup into a folder, and a new cluster that begins with it: how fast, with how much memory, and what clients feel
- * meanwhile; beside BGSAVE of the peers, which writes to the disk of the server itself.
+ * Measures a backup to a folder and a restore into a new cluster: duration, memory and client latency. It compares them
+ * with BGSAVE of Redis and Valkey, which writes to the server's own disk.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -18,12 +18,12 @@ import { LocalCluster } from '#local/cluster.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const KEYS = 5_000_000;
-/** No text within it comes again, or an RDB file would be a tenth of what it is about. */
+/** The value has no repeated text, because otherwise the RDB file would compress to a tenth of the data. */
 const VALUE = Array.from({ length: 25 }, (_, i) =>
   createHash('sha1').update(String(i)).digest('hex'),
 ).join('');
 const WRITERS = 10;
-/** Length of one measurement of latencies. */
+/** The duration of one latency measurement. */
 const SECONDS = 5;
 const LOOK_MS = 100;
 const NAMES = ['folder'];
@@ -44,8 +44,8 @@ async function run({ settings, directory, peers }: GroupContext): Promise<string
   }
   const head = ['', 'seconds', 'size', 'MB/s', 'memory', 'write p99, ms', 'longest', 'before', ''];
   return (
-    `${keys.toLocaleString('en')} keys with values of ${VALUE.length} bytes, ${WRITERS} writers meanwhile; memory is the ` +
-    `courier's at most, or what a fork took:\n\n${table(head, rows)}`
+    `${keys.toLocaleString('en')} keys with ${VALUE.length}-byte values and ${WRITERS} concurrent writers. Memory is the ` +
+    `peak of the backup job, or the copy-on-write size of the fork.\n\n${table(head, rows)}`
   );
 }
 
@@ -60,7 +60,7 @@ async function ours(directory: string, keys: number): Promise<string[][]> {
   try {
     await filled(server, keys);
     const source = server.cluster.backupSource;
-    if (source === null) throw new Error('the shard is formed');
+    if (source === null) throw new Error('the cluster has no backup source');
     const before = await latencies(server, keys);
     const task: Task = { ...access, ...source, task: 'backup', backup: 'bench', source: 'manual' };
     const made = courier(directory, task);
@@ -94,14 +94,14 @@ async function ours(directory: string, keys: number): Promise<string[][]> {
     await again.start();
     const seconds = (performance.now() - startedMs) / 1000;
     const { peakBytes } = brought;
-    rows.push(row('Holdfast: restore, until it serves', seconds, keys * VALUE.length, peakBytes));
+    rows.push(row('Holdfast: restore, until serving', seconds, keys * VALUE.length, peakBytes));
   } finally {
     await again.stop();
   }
   return rows;
 }
 
-/** BGSAVE, with the pages that were copied for the fork as its memory. */
+/** Measures BGSAVE. Its memory is the copy-on-write size of the fork. */
 async function saved(server: Server, keys: number, file: string): Promise<string[]> {
   await filled(server, keys);
   const before = await latencies(server, keys);
@@ -124,7 +124,7 @@ async function info(server: Server, section: string): Promise<Map<string, string
 }
 
 async function filled(server: Server, keys: number): Promise<void> {
-  progress(`backups, ${server.title}: ${keys} keys are written`);
+  progress(`backups, ${server.title}: writing ${keys} keys`);
   await fill(server, [`SET key:__next_int__ ${VALUE}`], keys, keys);
 }
 
@@ -138,7 +138,7 @@ function latencies({ port }: Server, keys: number): Promise<Latencies> {
   return runLoad({ port, commands, connections: WRITERS, pipeline: 1, keys, seconds: SECONDS });
 }
 
-/** The worst of all measurements until it is over. */
+/** Returns the worst latencies measured until `over` settles. */
 async function latenciesUntil(
   server: Server,
   keys: number,
@@ -157,7 +157,7 @@ async function latenciesUntil(
   return worst;
 }
 
-/** Runs a courier as Kubernetes would; its last report, and its memory at most. */
+/** Runs a backup job as Kubernetes would. Returns its last report, duration and peak memory. */
 async function courier(
   directory: string,
   task: Task,
@@ -205,7 +205,7 @@ function row(
     mebibytes(memoryBytes),
     ...times.map((ms) => (ms === undefined ? '' : figure(ms))),
   ];
-  // the table comes when all is over, much later
+  // Print the row now, because the table appears much later.
   progress(`backups, ${cells.join(' | ')}`);
   return cells;
 }

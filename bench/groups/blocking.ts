@@ -1,4 +1,4 @@
-/** BLPOP that is answered by another connection's push: hand-overs a second, and how long one takes. */
+/** Measures the rate and latency of BLPOP calls that are served by a push from another connection. */
 import {
   compare,
   type ComparedCase,
@@ -16,12 +16,12 @@ import { comparedServers, RATIOS } from './throughput.ts';
 
 const WAITERS = 50;
 const LISTS: Readonly<Record<string, { readonly title: string; readonly lists: number }>> = {
-  own: { title: 'a list for each', lists: WAITERS },
-  shared: { title: 'one list for all', lists: 1 },
+  own: { title: 'one list per client', lists: WAITERS },
+  shared: { title: 'one shared list', lists: 1 },
 };
-/** Pushes that are under way at a time: how fast one is, and how many there can be. */
+/** The numbers of pushes in flight: 1 measures latency, 16 measures throughput. */
 const PUSHES = [1, 16];
-/** Compilers need some ten thousand hand-overs. */
+/** JIT compilation needs tens of thousands of operations. */
 const WARM_UP_SECONDS = 3;
 const NAMES = Object.keys(LISTS).flatMap((name) => PUSHES.map((pushes) => `${name}-${pushes}`));
 
@@ -37,8 +37,8 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   }
   const titles = servers.map(({ title }) => title);
   return (
-    `${WAITERS} connections wait in BLPOP, one more pushes values of 64 bytes. An operation is a push and the reply to ` +
-    `whoever waited, its time from the one to the other; ${LEGEND}. ` +
+    `${WAITERS} connections wait in BLPOP, and another pushes 64-byte values. One operation lasts from a push to the ` +
+    `reply to the blocked client; ${LEGEND}. ` +
     `${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`
   );
 }
@@ -53,7 +53,7 @@ function handOvers(name: string): ComparedCase {
         seconds: number,
         atATime: number,
       ): Promise<() => Promise<Observed>> => {
-        // of the round before: what was pushed when it ended
+        // Remove the elements left over from the previous round.
         await request(server, ['FLUSHALL']);
         return connectWaiters(server.port, seconds, { waiters: WAITERS, lists, pushes: atATime });
       };

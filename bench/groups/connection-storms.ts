@@ -1,6 +1,6 @@
 /**
- * Does time grow faster than the number of clients? All come at once, each with one SET under way at any time,
- * and leave at once. Every server syncs a write before it answers.
+ * Checks that connection storms scale linearly with the number of clients. All clients connect at once, each keeps one
+ * SET in flight, and all disconnect at once. Every server syncs a write before it replies.
  */
 import { withCpu } from '#bench/load/measurement.ts';
 import { connectCrowd } from '#bench/load/run.ts';
@@ -13,12 +13,19 @@ import { request } from '#bench/servers/request.ts';
 import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
-/** The last is for a machine that lets a process open 20,000 files. */
+/** The last size requires a limit of 20,000 open files per process. */
 const SIZES = [1000, 10_000, 19_000];
 const NAMES = SIZES.map((size) => `of-${size / 1000}k`);
-/** For questions. */
+/** Connections reserved for status queries. */
 const SPARE_CONNECTIONS = 100;
-const HEAD = ['', 'all are served after, s', 'a second', 'p99, ms', 'CPU, µs', 'gone after, s'];
+const HEAD = [
+  '',
+  'until all are served, s',
+  'a second',
+  'p99, ms',
+  'CPU, µs',
+  'until all are closed, s',
+];
 
 export const crowds: Group = { name: 'crowds', usual: [], all: NAMES, run };
 
@@ -49,15 +56,15 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   } finally {
     await stopAll(servers);
   }
-  return `Clients that come at once, work without pipelining, and leave at once.\n\n${table(HEAD, rows)}`;
+  return `Clients connect at once, send commands without pipelining, and disconnect at once.\n\n${table(HEAD, rows)}`;
 }
 
-/** The figures of a row; none where the crowd does not get in, as its process has said. */
+/** Returns the values of one row, or NaN if not all clients could connect. The client process prints the reason. */
 async function measure(server: Server, seconds: number, clients: number): Promise<number[]> {
   const allGone = (): Promise<number> =>
     until(
       async () => /^connected_clients:1\r$/m.test(await request(server, ['INFO', 'clients'])),
-      'end of the connections',
+      'all connections to close',
     );
   const startMs = performance.now();
   const begin = await connectCrowd(server.port, seconds, clients).catch(() => null);

@@ -1,6 +1,6 @@
 /**
- * Writes whose reply means that they are on disk. WAITAOF is sent after each command without pipelining
- * and once per pipeline else, in the same packet: the kindest way. Our own generator for all servers.
+ * Measures writes that are acknowledged only once they are on disk, using Holdfast's load generator for all servers.
+ * WAITAOF is sent once per pipeline and in the same packet, which is the best case for it.
  */
 import {
   compare,
@@ -74,7 +74,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
     await stopAll(servers);
   }
   const titles = servers.map(({ title }) => title);
-  const about = `${CONNECTIONS} connections, values of ${VALUE_BYTES} bytes, our load generator for all`;
+  const about = `${CONNECTIONS} connections, ${VALUE_BYTES}-byte values, Holdfast's load generator for all servers`;
   return `${about}; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
 }
 

@@ -1,6 +1,6 @@
 /**
- * For how long writes are refused: when the primary is killed, and when it hands over by plan; under a load of a
- * writer for each key and a few readers, against a shard of a primary, a replica and a log member.
+ * Measures how long writes are unavailable when the primary is killed and during a switchover. The shard has a primary,
+ * a replica and a log member; the load is one writer per key and a few readers.
  */
 import { countPrimaries } from '#bench/failover/leaders.ts';
 import { type Pause, SteadyLoad } from '#bench/failover/steady-load.ts';
@@ -17,7 +17,7 @@ export const failover: Group = { name: 'failover', usual: [], all: NAMES, run };
 
 interface Outcome {
   readonly pauses: readonly Pause[];
-  /** Became primary without a reason: neither after a kill nor by a hand-over. */
+  /** The number of primary changes caused by neither a kill nor a switchover. */
   readonly falsePrimaries: number;
   readonly writes: number;
   readonly reads: number;
@@ -31,16 +31,16 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
     const server = await kind.start(`${directory}/${name}`);
     try {
       const outcome = await repeat(server, name, repeats);
-      rows.push(rowOf(`${name}, no writer`, outcome, ({ allMs }) => allMs));
-      rows.push(rowOf(`${name}, the worst writer`, outcome, ({ longestMs }) => longestMs));
+      rows.push(rowOf(`${name}, all writers`, outcome, ({ allMs }) => allMs));
+      rows.push(rowOf(`${name}, slowest writer`, outcome, ({ longestMs }) => longestMs));
     } finally {
       await server.stop();
     }
   }
-  const head = ['no acknowledged write, ms', 'p50', 'p99', 'longest', 'elections without a reason'];
+  const head = ['write outage, ms', 'p50', 'p99', 'longest', 'spurious elections'];
   return (
-    `${repeats} times each; 16 writers of a key each and 4 readers, a client that follows MOVED at once and ` +
-    `asks another member when its connection breaks.\n\n${table(head, rows)}`
+    `${repeats} repetitions each, with 16 writers (one key each) and 4 readers. Clients follow MOVED immediately and ` +
+    `try another member if the connection breaks.\n\n${table(head, rows)}`
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * What it costs that a client of a plain cluster comes by a replica, which passes his bytes on: the same load at the
- * primary and at the replica.
+ * Measures the cost of proxying in standalone mode, by sending the same load to the primary directly and through a
+ * replica.
  */
 import { fill, runLoad } from '#bench/load/run.ts';
 import { figure, table } from '#bench/measure/markdown.ts';
@@ -20,7 +20,7 @@ interface Run {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Processor time for one command. */
+  /** CPU time per command. */
   readonly primaryMicroseconds: number;
   readonly replicaMicroseconds: number;
 }
@@ -68,7 +68,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
     await server.stop();
   }
   const head = ['', 'a second', 'p50 ms', 'p99 ms', 'CPU µs, primary', 'CPU µs, replica'];
-  return `${CONNECTIONS} connections, values of ${VALUE_BYTES} bytes, durability sync; CPU for one command.\n\n${table(head, rows)}`;
+  return `${CONNECTIONS} connections, ${VALUE_BYTES}-byte values, sync durability; CPU time is per command.\n\n${table(head, rows)}`;
 }
 
 function rowOf(name: string, way: string, runs: readonly Run[]): string[] {

@@ -1,14 +1,14 @@
-/** A group of cases: one table. */
+/** Declares the interface of a benchmark group, which runs a set of cases and produces one table. */
 import type { Program } from '#bench/servers/peers.ts';
 
 export interface Settings {
-  /** Runs of each case per server; medians count. */
+  /** The number of runs of each case on each server. The median is reported. */
   readonly rounds: number;
   /** Length of one run. */
   readonly seconds: number;
   /** Length of a long run. */
   readonly minutes: number;
-  /** Factor of all numbers of items and keys, and of the length of long loads: below 1 to try things out. */
+  /** A multiplier for all item and key counts and for the duration of long loads. Use less than 1 for a quick trial. */
   readonly scale: number;
 }
 
@@ -18,7 +18,7 @@ export interface GroupContext {
   readonly cases: readonly string[];
   /** An empty folder for the servers' files. */
   readonly directory: string;
-  /** Peers that this machine has. */
+  /** The comparison servers that are installed on this machine. */
   readonly peers: readonly Program[];
 }
 
@@ -26,18 +26,18 @@ export interface Group {
   readonly name: string;
   /** Names of the cases that run when none is named. */
   readonly usual: readonly string[];
-  /** All that there are, `usual` among them. */
+  /** The names of all cases, including `usual`. */
   readonly all: readonly string[];
-  /** Resolves with Markdown: a line or two of what it is, and the table. */
+  /** Resolves with Markdown: a short description and the table. */
   run(context: GroupContext): Promise<string>;
 }
 
-/** What goes on, for whoever waits. */
+/** Prints a progress message to stderr. */
 export function progress(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-/** A number of items at this scale, at least one. */
+/** Returns `count` multiplied by the scale, but at least 1. */
 export function scaled(count: number, { scale }: Settings): number {
   return Math.max(1, Math.round(count * scale));
 }

@@ -1,4 +1,7 @@
-/** What idle servers take: without clients, and with 10,000 that are silent, subscribed or blocked. */
+/**
+ * Measures the CPU and memory use of idle servers: without clients, and with 10,000 silent, subscribed or blocked
+ * clients.
+ */
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { figure, mebibytes, table } from '#bench/measure/markdown.ts';
@@ -11,7 +14,7 @@ import { request } from '#bench/servers/request.ts';
 import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
-/** What the client of a number sends; something of it is answered. */
+/** The request that client `number` sends. Each request produces at least one reply. */
 const CROWDS: Readonly<Record<string, (number: number) => string>> = {
   silent: () => 'PING\r\n',
   subscribed: () => 'SUBSCRIBE news\r\n',
@@ -21,7 +24,7 @@ const ALONE = 'alone';
 const NAMES = [ALONE, ...Object.keys(CROWDS)];
 const CLIENTS = 10_000;
 const AT_A_TIME = 100;
-/** By then a process has compiled and collected what its start has left. */
+/** The time in which a new process finishes JIT compilation and collects its startup garbage. */
 const SETTLE_MS = 30_000;
 /** In the order of a server's processes. */
 const ROLES = ['primary', 'replica', 'log member'];
@@ -36,7 +39,7 @@ async function run(context: GroupContext): Promise<string> {
     rows.push(...(await crowdRows(context, name, count)));
   }
   const title = `${count.toLocaleString('en')} clients`;
-  const head = [title, 'seconds to connect', 'resident bytes for each', 'CPU, ms a second'];
+  const head = [title, 'seconds to connect', 'resident bytes per client', 'CPU, ms/s'];
   if (rows.length > 0) tables.push(table(head, rows));
   return tables.join('\n\n');
 }
@@ -56,14 +59,14 @@ async function aloneTable({ directory, peers, settings }: GroupContext): Promise
           mebibytes(ownBytes(pid)),
         ]),
     );
-    const head = ['no clients', 'CPU, ms a second', 'resident', 'of it not shared'];
+    const head = ['no clients', 'CPU, ms/s', 'resident', 'private'];
     return table(head, await Promise.all(rows));
   } finally {
     await stopAll(servers);
   }
 }
 
-/** With new servers: what connections took stays with a process for others. */
+/** Starts new servers for each case, because a process keeps the memory of earlier connections. */
 async function crowdRows(
   { directory, peers, settings }: GroupContext,
   name: string,
@@ -87,7 +90,7 @@ async function crowdRows(
       const seconds = (performance.now() - startMs) / 1000;
       const each = ((await settledResidentBytes(pid)) - before) / count;
       const cpu = await cpuOver(pid, settings.seconds);
-      // a connection that is closed in the usual way keeps its port for a minute
+      // A normal close would leave the port in TIME_WAIT for a minute.
       for (const socket of sockets) socket.resetAndDestroy();
       rows.push([`${name}, ${server.title}`, figure(seconds), figure(each), cpu]);
     }
@@ -97,7 +100,7 @@ async function crowdRows(
   return rows;
 }
 
-/** Milliseconds of processor time that a process takes in a second. */
+/** Returns the CPU time of a process in milliseconds per second. */
 async function cpuOver(pid: number, seconds: number): Promise<string> {
   const before = cpuNanoseconds(pid);
   await delay(seconds * 1000);

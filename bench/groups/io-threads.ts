@@ -1,6 +1,6 @@
 /**
- * What porters take off the command thread: its processor time for a command, with `io-threads` at 1 and at 2. It
- * bounds a shard where the other threads have processors of their own.
+ * Measures the command thread's CPU time per command with `io-threads` set to 1 and to 2. That time limits a shard's
+ * throughput if the other threads have their own CPUs.
  */
 import { PacedBenchmark } from '#bench/load/paced.ts';
 import { fill } from '#bench/load/run.ts';
@@ -16,12 +16,12 @@ const VALUE = 'x'.repeat(64);
 const COMMANDS = ['GET key:__rand_int__', `SET key:__rand_int__ ${VALUE}`];
 const NAMES = ['plain', 'tls'];
 const HEAD = [
-  'µs for a command',
-  'command thread, no porter',
-  'with one',
-  'the former ÷ the latter',
-  'all threads, no porter',
-  'with one',
+  'µs per command',
+  'command thread, no I/O thread',
+  'with an I/O thread',
+  'without ÷ with',
+  'all threads, no I/O thread',
+  'with an I/O thread',
 ];
 
 interface Cost {
@@ -59,7 +59,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   return `50 connections without pipelining, one voter, async.\n\n${table(HEAD, rows)}`;
 }
 
-/** By server; rounds go around them, and the first does not count. */
+/** Returns the cost for each server. Rounds alternate between the servers, and the first round is a warm-up. */
 async function costsOf(
   servers: readonly Server[],
   command: string,

@@ -1,4 +1,4 @@
-/** The largest value there may be: SET and GET of 512 MiB work, and the memory comes back after DEL. */
+/** Checks that SET and GET work with a value of the maximum size, 512 MiB, and that DEL releases the memory. */
 import { once } from 'node:events';
 import { cell, figure, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
@@ -10,7 +10,7 @@ import type { Server } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const VALUE_BYTES = 512 << 20;
-/** Not a divisor of the value, nor a power of two: a part that is moved or lost is seen. */
+/** Neither a divisor of the value's size nor a power of two, so that a misplaced or missing part is detected. */
 const PATTERN_BYTES = 1_000_003;
 const KEY = 'large';
 const SETTLE_MS = 5000;
@@ -48,7 +48,7 @@ async function run({ settings, directory, peers }: GroupContext): Promise<string
   return `One value of ${mebibytes(length)}, written and read back byte by byte.\n\n${table(head, rows)}`;
 }
 
-/** The cells of a row; the step that fails says why and is the last. */
+/** Returns the cells of a row. A failing step reports its error and ends the row. */
 async function exercise(server: Server, length: number): Promise<string[]> {
   const pattern = makePattern();
   const [pid] = server.pids();
@@ -93,7 +93,7 @@ async function writeValue(server: Server, pattern: Uint8Array, length: number): 
   });
   socket.on('error', answer.reject);
   socket.on('close', () => answer.reject(new Error('the connection was closed')));
-  socket.setTimeout(LONGEST_MS, () => answer.reject(new Error('no answer')));
+  socket.setTimeout(LONGEST_MS, () => answer.reject(new Error('no reply')));
   socket.write(`*3\r\n$3\r\nSET\r\n$${KEY.length}\r\n${KEY}\r\n$${length}\r\n`);
   const sending = (async (): Promise<void> => {
     for (let sent = 0; sent < length && !socket.destroyed; sent += pattern.length) {
@@ -127,7 +127,9 @@ async function readValue(server: Server, pattern: Uint8Array, length: number): P
         pattern.subarray(place, place + some),
       );
       if (same !== 0)
-        done.reject(new Error(`another value between ${received} and ${received + some}`));
+        done.reject(
+          new Error(`the value differs between bytes ${received} and ${received + some}`),
+        );
       at += some;
       received += some;
     }
@@ -136,7 +138,7 @@ async function readValue(server: Server, pattern: Uint8Array, length: number): P
   const socket = dial(server, { buffer: new Uint8Array(1 << 20), received: take });
   socket.on('error', done.reject);
   socket.on('close', () => done.reject(new Error('the connection was closed')));
-  socket.setTimeout(LONGEST_MS, () => done.reject(new Error('no answer')));
+  socket.setTimeout(LONGEST_MS, () => done.reject(new Error('no reply')));
   socket.write(`*2\r\n$3\r\nGET\r\n$${KEY.length}\r\n${KEY}\r\n`);
   try {
     await done.promise;

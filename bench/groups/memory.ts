@@ -1,8 +1,8 @@
 /**
- * Resident memory per item: what the process has more after a load than before it. Each structure in a
- * fresh process that was warmed up by writes which leave nothing, so that buffers of fixed size (ours:
- * log cache, young generation, compiled code) are not counted as items. Ours collects its garbage before either
- * measurement: how much there is depends on when it last did, and may be more than the items.
+ * Measures resident memory per item as the growth of the process during a load. Each structure uses a fresh process,
+ * warmed up by writes that are then deleted, so that fixed costs (in Holdfast: the log cache, the young generation and
+ * compiled code) are not counted. Holdfast collects garbage before both measurements, because the amount of garbage
+ * varies and can exceed the size of the items.
  */
 import { fill } from '#bench/load/run.ts';
 import { Inspector } from '#bench/measure/inspector.ts';
@@ -20,7 +20,7 @@ interface Structure {
   readonly items: number;
   /** `__next_int__` has twelve digits. */
   readonly command: string;
-  /** Its answer is the number of items. */
+  /** The command that returns the number of items. */
   readonly count: readonly string[];
 }
 
@@ -84,7 +84,7 @@ const STRUCTURES: readonly Structure[] = [
   },
 ];
 const NAMES = STRUCTURES.map(({ name }) => name);
-/** 160 MiB in all: more than the log cache holds. */
+/** 160 MiB in total, which is more than the log cache holds. */
 const WARM_UP = { command: `SET warm:__rand_int__ ${'x'.repeat(4096)}`, count: 40_000, keys: 10 };
 
 export const memory: Group = { name: 'memory', usual: NAMES, all: NAMES, run };
@@ -117,10 +117,10 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   }
   const [ours, ...theirs] = kinds.map(({ title }) => title);
   const head = ['bytes per item', ours, ...theirs.flatMap((title) => [title, 'ours ÷ it'])];
-  return `Resident memory after minus before the load, per item (in parentheses that before); each in a fresh process.\n\n${table(head, rows)}`;
+  return `Growth of resident memory per item, with the memory before the load in parentheses. Each case uses a fresh process.\n\n${table(head, rows)}`;
 }
 
-/** What the items took, or why there are none. */
+/** Returns the memory growth, or an error message. */
 async function measure(
   kind: ServerKind,
   directory: string,
@@ -164,7 +164,7 @@ function perItem(outcome: Growth | string): number {
   return typeof outcome === 'string' ? Number.NaN : outcome.bytesPerItem;
 }
 
-/** With what the process had before: the fixed cost, which no item pays. */
+/** Formats the bytes per item and, in parentheses, the fixed memory before the load. */
 function show(outcome: Growth | string): string {
   if (typeof outcome === 'string') return cell(`fails: ${outcome}`.slice(0, 60));
   return `${figure(outcome.bytesPerItem)} (${mebibytes(outcome.beforeBytes)})`;

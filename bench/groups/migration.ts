@@ -1,6 +1,6 @@
 /**
- * Slots that move from one shard to another: how fast, at what cost, and what clients feel meanwhile; beside the atomic
- * slot migration of Valkey 9.
+ * Measures slot migration between two shards: speed, CPU cost and client latency. It compares them with the atomic slot
+ * migration of Valkey 9.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -29,7 +29,7 @@ const WRITERS_PROCESS = join(import.meta.dirname, '../migration/writers-process.
 const WRITERS = 8;
 const REST_MS = 10;
 const WARM_UP_MS = 1000;
-/** Of so many slots one is written to until it has moved. */
+/** One in this many slots is written to until it has migrated. */
 const CHASED_EVERY = 128;
 const LARGE = 'large';
 const LARGE_SLOT = slotOf(LARGE);
@@ -42,7 +42,7 @@ interface Case {
   /** See {@link Writing.chased}. */
   chased(): string[];
   fill(shard: Shard, items: number, value: string): Promise<unknown>;
-  /** How many items are there, with those of the writers. */
+  /** Returns the number of items, including those that the writers added. */
   count(shard: Shard): Promise<number>;
 }
 
@@ -81,7 +81,7 @@ const CASES: Readonly<Record<string, Case>> = {
   hash: HASH,
   'written-hash': {
     ...HASH,
-    title: 'one hash that is written to',
+    title: 'one hash under writes',
     chased: () => [`HINCRBY ${LARGE} count 1`],
   },
 };
@@ -90,8 +90,8 @@ const HEAD = [
   '',
   'seconds',
   'MB/s',
-  'CPU of source, s',
-  'of target',
+  'source CPU, s',
+  'target CPU, s',
   'cut-over, median ms',
   'longest',
   'write p99 before, ms',
@@ -116,12 +116,12 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
     }
   }
   const peer = hasPeer
-    ? "one of Valkey's is a primary with appendfsync always"
-    : `valkey-server ${version ?? '9'} is left out: CLUSTER MIGRATESLOTS needs version 9 on the PATH`;
+    ? 'a Valkey shard is one primary with appendfsync always'
+    : `valkey-server ${version ?? '9'} is skipped: CLUSTER MIGRATESLOTS needs version 9 on the PATH`;
   return (
-    `One move each. A shard of ours has three members; ${peer}. ${WRITERS} writers rest ${REST_MS} ms after each ` +
-    'reply. A cut-over is what one more waits, who writes to a slot as it changes hands. CPU is that of the primary ' +
-    `(of all members), with forks and with what the writers cost:\n\n${table(HEAD, rows)}`
+    `One migration each. A Holdfast shard has three members; ${peer}. ${WRITERS} writers pause for ${REST_MS} ms after each ` +
+    'reply. Cut-over is the latency of a write to a slot while its owner changes. CPU is that of the primary ' +
+    `(all members in parentheses), including forks and the writers' commands.\n\n${table(HEAD, rows)}`
   );
 }
 
@@ -134,7 +134,7 @@ async function row(pair: ShardPair, one: Case, settings: Settings): Promise<stri
     await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
     await pair.calm();
     const cells = await measure(pair, one, megabytes, settings);
-    if ((await one.count(pair.target)) < items) throw new Error('not all has arrived');
+    if ((await one.count(pair.target)) < items) throw new Error('the target is missing items');
     return [title, ...cells];
   } catch (error) {
     process.exitCode = 1;
@@ -159,7 +159,7 @@ async function measure(
   const feltUntil = async (moment: string): Promise<Felt> => {
     child.stdin.write(`${moment}\n`);
     const { value, done } = await lines.next();
-    if (done === true) throw new Error('the writers ended');
+    if (done === true) throw new Error('the writer process exited');
     return JSON.parse(value) as Felt;
   };
   try {
@@ -186,7 +186,7 @@ async function measure(
   }
 }
 
-/** What it gives says how much the shard has used from now on. */
+/** Returns a function that formats the CPU time that the shard has used since this call. */
 function cpuMeter({ pids }: Shard): () => string {
   const before = pids.map(cpuSeconds);
   return () => {
@@ -196,7 +196,7 @@ function cpuMeter({ pids }: Shard): () => string {
   };
 }
 
-/** Of a process and its children that have ended: Valkey sends slots from a fork. */
+/** Returns the CPU time of a process and its exited children, because Valkey sends slots from a fork. */
 function cpuSeconds(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,6 +1,6 @@
 /**
- * Where the time goes in the primary of 3 voters under one load: self time by room and by function, and
- * which part of its processor time is the kernel's.
+ * Profiles the primary under one load. It reports self time by module and by function, and the share of CPU time spent
+ * in the kernel.
  */
 import { fill, runLoad } from '#bench/load/run.ts';
 import {
@@ -88,7 +88,7 @@ async function profileOne(
     pipeline,
     keys,
   };
-  // V8 compiles what is hot
+  // Warm up the JIT compiler.
   await runLoad({ ...load, seconds: 1 });
   const inspector = await Inspector.open(pid, server.logFile);
   await inspector.call('Profiler.enable');
@@ -103,7 +103,7 @@ async function profileOne(
   const perOperation = (after.all - before.all) / 1000 / result.commands;
   const main = (after.main - before.main) / (after.all - before.all);
   const facts = [
-    `${figure(result.perSecond)} operations a second while profiled`,
+    `${figure(result.perSecond)} operations per second while profiled`,
     `${figure(perOperation)} µs CPU per operation, ${percent(main)} of it on the main thread`,
     `in the kernel: ${percent(kernelPart(before.mainTicks, after.mainTicks))} of the main thread's time, ` +
       `${percent(kernelPart(before.ticks, after.ticks))} of the whole process's`,
@@ -135,7 +135,7 @@ function shareTable(what: string, shares: readonly Share[]): string {
   const rows = shares
     .filter(({ part }) => part >= 0.001)
     .map(({ name, part }) => [name, percent(part)]);
-  return table([`self time by ${what}, of the main thread's busy time`, ''], rows);
+  return table([`self time by ${what}, as a share of the main thread's busy time`, ''], rows);
 }
 
 function percent(part: number): string {

@@ -1,4 +1,4 @@
-/** PUBLISH to 1, 100 and 10,000 subscribers. One operation is one message to one subscriber. */
+/** Measures PUBLISH to 1, 100 and 10,000 subscribers. One operation is one message to one subscriber. */
 import {
   compare,
   type ComparedCase,
@@ -23,7 +23,7 @@ const SUBSCRIBERS: Readonly<Record<string, number>> = {
   'to-10000': 10_000,
 };
 const NAMES = Object.keys(SUBSCRIBERS);
-/** The publisher and questions need some, too. */
+/** Includes connections for the publisher and for status queries. */
 const CONNECTIONS = 11_000;
 
 const RATIOS: readonly Ratio[] = [
@@ -50,7 +50,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   }
   const titles = servers.map(({ title }) => title);
   return (
-    `Messages of 64 bytes to all subscribers of a channel, each to each counted; ${LEGEND}. ` +
+    `64-byte messages to all subscribers of a channel; each delivery counts as one operation; ${LEGEND}. ` +
     `${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`
   );
 }

@@ -1,6 +1,6 @@
 /**
- * How soon a replica shows what was written at its primary: from the reply to a write until a read at the replica
- * finds it, by one client that does one thing at a time; alone, and beside a load of writes.
+ * Measures replication lag: the time from a write's reply until a read on the replica returns the value. One sequential
+ * client measures it, with and without a background write load.
  */
 import type { Freshness } from '#bench/load/reader-process.ts';
 import { runLoad, runReader } from '#bench/load/run.ts';
@@ -12,12 +12,12 @@ import { type ReplicatedServer, startAll, stopAll } from '#bench/servers/server.
 import { type Group, type GroupContext, progress } from './group.ts';
 import { COMMANDS, toSend } from './throughput-cases.ts';
 
-/** Commands in one packet of the load beside; 0: no load. */
+/** The pipeline depth of the background load, or 0 for no load. */
 const PIPELINES: Readonly<Record<string, number>> = { alone: 0, 'set-p1': 1, 'set-p16': 16 };
 const NAMES = Object.keys(PIPELINES);
 const CONNECTIONS = 50;
 const VALUE_BYTES = 64;
-/** On a busy machine a majority may take longer than usual; that is to be measured, not refused. */
+/** A high bound, so that slow commits on a busy machine are measured instead of rejected. */
 const LOSS_BOUND_MS = 10_000;
 
 export const replica: Group = { name: 'replica', usual: NAMES, all: NAMES, run };
@@ -50,16 +50,10 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   } finally {
     await stopAll(servers);
   }
-  const head = [
-    'ms from the reply to the read that finds it',
-    'median',
-    'p99',
-    'longest',
-    'first reads that miss',
-  ];
+  const head = ['replication lag, ms', 'median', 'p99', 'longest', 'stale first reads'];
   return (
-    'One client writes at the primary, then reads at the replica until it finds that; beside it nobody, or ' +
-    `${CONNECTIONS} connections with SET.\n\n${table(head, rows)}`
+    'One client writes to the primary and then reads from the replica until it sees the value, either alone or with ' +
+    `${CONNECTIONS} connections sending SET.\n\n${table(head, rows)}`
   );
 }
 

@@ -1,6 +1,7 @@
 /**
- * Does time grow faster than the data? The only data member of a shard is filled, killed, and loses its disk; so the
- * machine needs memory for one keyspace, and the shard serves nobody until that member is back.
+ * Checks that restart and rejoin times scale linearly with the data size. The shard's only data member is filled,
+ * killed, and then loses its disk. The machine therefore needs memory for only one keyspace, and the shard is
+ * unavailable until that member is back.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +27,7 @@ const CONTENTS: Readonly<Record<string, Content>> = {
 const LOOK_MS = 100;
 const HEAD = [
   'keys',
-  'bytes of a value',
+  'value bytes',
   'fill, s',
   'resident',
   'restart after kill -9, s',
@@ -48,7 +49,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
       rmSync(directory, { recursive: true, force: true });
     }
   }
-  return `One data member and two log members; until all keys are served again.\n\n${table(HEAD, rows)}`;
+  return `One data member and two log members. Times are until all keys are served again.\n\n${table(HEAD, rows)}`;
 }
 
 async function row(
@@ -68,7 +69,7 @@ async function row(
     meanwhile();
     const isBack = async (): Promise<boolean> =>
       server.startedMs(name) > killedMs && (await hasKeys(server, keys));
-    await until(isBack, `return of ${name}`, LOOK_MS);
+    await until(isBack, `${name} to return`, LOOK_MS);
   };
   const restartSeconds = await secondsOf('restart', () => comeBack(() => undefined));
   const data = join(directory, 'bench', name, 'data');
@@ -78,7 +79,7 @@ async function row(
   return [figure(keys), figure(valueBytes), fillSeconds, resident, restartSeconds, rejoinSeconds];
 }
 
-/** It takes a write, which only a primary does, and has them all. */
+/** Returns true if the server accepts a write, which only a primary does, and has all keys. */
 async function hasKeys(server: HoldfastServer, keys: number): Promise<boolean> {
   try {
     await integer(server, ['DEL', 'none']);

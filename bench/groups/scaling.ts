@@ -1,7 +1,7 @@
 /**
- * Whether an operation costs more when there are more keys: CPU per operation of the serving process at
- * three sizes, one server at a time, since all of them with 10 M keys do not fit beside each other.
- * Random access to more memory misses the processor's caches more often in every server: compare growth.
+ * Measures the CPU time per operation at three keyspace sizes. Servers run one at a time, because with 10 million keys
+ * each they do not fit in memory together. Cache misses increase with size in every server, so compare the growth
+ * between servers.
  */
 import { isFailure, withCpu, type Outcome } from '#bench/load/measurement.ts';
 import { middle } from '#bench/load/comparison.ts';
@@ -18,7 +18,7 @@ import { type Group, type GroupContext, progress, scaled, type Settings } from '
 interface ScaledCommand {
   readonly name: string;
   readonly command: string;
-  /** Makes as many keys or members as wanted, one for each time that it is sent. */
+  /** Creates one key or member each time it is sent. */
   readonly before: string;
 }
 
@@ -70,7 +70,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   }
   const head = ['', ...sizes.map((size) => `${size.toLocaleString('en')} keys`), 'last ÷ first'];
   const about = `P${PIPELINE}, ${CONNECTIONS} connections; ZADD: members of one sorted set`;
-  return `${about}. CPU per operation of the serving process in µs (operations a second).\n\n${table(head, rows)}`;
+  return `${about}. CPU per operation of the serving process in µs (operations per second).\n\n${table(head, rows)}`;
 }
 
 async function measure(
@@ -106,12 +106,12 @@ async function measureSize(
 ): Promise<Outcome> {
   await request(server, ['FLUSHALL']);
   await fill(server, [before], size, size);
-  // the snapshot that a fill sets off is not what is measured
+  // Wait for the snapshot that the fill triggered, so that it is not measured.
   await untilQuiet(server.pids()[0]);
   const load = { command, connections: CONNECTIONS, pipeline: PIPELINE, keys: size };
   const paced = new PacedBenchmark(server, load);
   await paced.learn();
-  // a round that does not count, for the compiler
+  // Warm up the JIT compiler.
   await paced.run(2 * seconds);
   const outcomes: Outcome[] = [];
   for (let round = 0; round < rounds; round++) {

@@ -1,6 +1,6 @@
 /**
- * Snapshots and what they are for: what one costs whoever is served meanwhile, how long a member takes to serve again
- * after a crash, and how long one that lost its disk takes to be a member again.
+ * Measures the effect of snapshots on client latency, the time to restart after a crash, and the time for a member that
+ * lost its disk to rejoin.
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,13 +15,13 @@ const VALUE = 'x'.repeat(500);
 const SHARD = '0001';
 const SECONDS = 30;
 const NAMES = ['latency', 'restart', 'rejoin'];
-/** One after the other, as long as there are writes. */
+/** Creates snapshots continuously while there are writes. */
 const ALWAYS = {
   snapshotLogBytes: 8 << 20,
   snapshotLogPercent: 0,
   snapshotRestPercent: 0,
 } as const;
-/** After the fill and the writes that are measured there is none. */
+/** Creates no snapshot during the fill or the measurement. */
 const NEVER = { snapshotLogBytes: 64 * 2 ** 30, snapshotLogPercent: 0 } as const;
 
 export const snapshots: Group = { name: 'snapshots', usual: [], all: NAMES, run };
@@ -34,7 +34,7 @@ async function run(context: GroupContext): Promise<string> {
   const rows: string[][] = [];
   if (cases.includes('restart')) rows.push(...(await restartRows(context, keys)));
   if (cases.includes('rejoin')) rows.push(...(await rejoinRows(context, keys)));
-  if (rows.length > 0) parts.push(table(['', 'seconds', 'bytes of the snapshot'], rows));
+  if (rows.length > 0) parts.push(table(['', 'seconds', 'snapshot size'], rows));
   return parts.join('\n\n');
 }
 
@@ -47,7 +47,7 @@ async function filled(
   const kind = holdfast({ title: name, voters: 3, durability: 'sync', nodeOptions });
   const server = await kind.start(join(directory, name));
   try {
-    progress(`snapshots, ${name}: ${keys} keys are written`);
+    progress(`snapshots, ${name}: writing ${keys} keys`);
     await fill(server, [`SET key:__next_int__ ${VALUE}`], keys, keys);
     return server;
   } catch (error) {
@@ -87,7 +87,7 @@ async function latencies(server: HoldfastServer, keys: number): Promise<string[]
   return [...figures, writes.perSecond, made].map(figure);
 }
 
-/** A process that is killed: until it serves again; the shard's other members are not asked. */
+/** Measures the time until a killed replica serves again. The other members are not queried. */
 async function restartRows(context: GroupContext, keys: number): Promise<string[][]> {
   const server = await filled(context, 'restart', keys, {});
   try {
@@ -109,9 +109,9 @@ async function restartRows(context: GroupContext, keys: number): Promise<string[
   }
 }
 
-/** A replica whose data directory is gone: until it votes and has caught up under its new memberId. */
+/** Measures the time until a replica that lost its data directory is a caught-up voter under a new memberId. */
 async function rejoinRows(context: GroupContext, keys: number): Promise<string[][]> {
-  // so that the logs of the others do not reach back
+  // Frequent snapshots truncate the other members' logs, so the replica must install a snapshot.
   const server = await filled(context, 'rejoin', keys, ALWAYS);
   try {
     const { cluster } = server;
@@ -133,19 +133,15 @@ async function rejoinRows(context: GroupContext, keys: number): Promise<string[]
     const readyMs = performance.now();
     const size = mebibytes(published(replica.logFile).at(-1) ?? 0);
     return [
-      [
-        'rejoin: from the loss to the snapshot on disk',
-        figure((installedMs - goneMs) / 1000),
-        size,
-      ],
-      ['rejoin: from the loss to a voter that serves', figure((readyMs - goneMs) / 1000), size],
+      ['rejoin: from disk loss to installed snapshot', figure((installedMs - goneMs) / 1000), size],
+      ['rejoin: from disk loss to serving as a voter', figure((readyMs - goneMs) / 1000), size],
     ];
   } finally {
     await server.stop();
   }
 }
 
-/** Sizes of the snapshots that a member has published, as its log says. */
+/** Returns the sizes of the snapshots that a member has published, according to its log file. */
 function published(logFile: string): number[] {
   return events(logFile, 'snapshot published').map((event) => Number(event['sizeBytes']));
 }

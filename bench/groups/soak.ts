@@ -1,6 +1,6 @@
 /**
- * A long run (`--minutes`), idle or saturated with overwrites: leaders must not change, and neither memory nor disk
- * may grow for ever.
+ * Runs a shard for a long time (`--minutes`), idle or saturated with overwrites. The primary must not change, and
+ * memory and disk use must stay bounded.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,9 +35,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
       progress(`soak: ${name} for ${settings.minutes} min`);
       const samples = watch(server, own, seconds);
       const load =
-        name === 'idle'
-          ? 'nothing to do'
-          : await overwrite(server, scaled(KEYS, settings), seconds);
+        name === 'idle' ? 'no load' : await overwrite(server, scaled(KEYS, settings), seconds);
       parts.push(`${name}: ${load}; resident memory and files\n\n${render(await samples)}`);
     } finally {
       await server.stop();
@@ -46,12 +44,12 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   return parts.join('\n\n');
 }
 
-/** What came of it, in words: a load that ends before its time is what this is looking for. */
+/** Runs the load and describes the result. A load that ends early is the failure that this benchmark looks for. */
 async function overwrite(server: HoldfastServer, keys: number, seconds: number): Promise<string> {
   const commands = [100, 200, 300].map((size) => `SET key:__rand_int__ ${'x'.repeat(size)}`);
   try {
     const { perSecond } = await runLoad({ port: server.port, commands, ...LOAD, keys, seconds });
-    return `${figure(perSecond)} SET a second`;
+    return `${figure(perSecond)} SET/s`;
   } catch (error) {
     return `THE LOAD ENDED: ${(error as Error).message}`;
   }
@@ -79,7 +77,7 @@ async function watch(
 }
 
 function render(samples: readonly Sample[]): string {
-  const head = ['min', 'changes of primary', 'primary', 'other', 'other', 'disks of all'];
+  const head = ['min', 'primary changes', 'primary', 'other', 'other', 'total disk use'];
   const rows = samples.map(({ atMs, changes, residentBytes: bytes, diskBytes }) => [
     (atMs / 60_000).toFixed(2),
     String(changes),
@@ -89,7 +87,7 @@ function render(samples: readonly Sample[]): string {
   return table(head, rows);
 }
 
-/** Bytes that the files below take up on the disk. A file that goes meanwhile takes none. */
+/** Returns the disk space used by the files below `directory`. Files deleted during the scan count as 0. */
 function usedBytes(directory: string): number {
   let sum = 0;
   for (const entry of readdirSync(directory, { withFileTypes: true, recursive: true })) {

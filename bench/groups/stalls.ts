@@ -1,4 +1,4 @@
-/** The longest time for which nothing else was done: in our keyspace alone, and in servers under churn. */
+/** Measures the longest stalls of the command thread, in the keyspace alone and in complete servers under churn. */
 import { figure, table } from '#bench/measure/markdown.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { inMemory } from '#bench/servers/peers.ts';
@@ -21,7 +21,7 @@ async function run(context: GroupContext): Promise<string> {
   if (cases.includes('walk')) alone.push(await keyspaceRow(keys, seconds, true));
   const parts = [
     `${keys.toLocaleString('en')} keys, ${seconds} s of overwrites with 64 to 200 bytes, some deletes and expiries. ` +
-      'Milliseconds; CPU: of the thread itself, so without what other processes took of the processor.',
+      'Times are in ms. CPU is the time of the thread itself, excluding other processes.',
   ];
   if (alone.length > 0) {
     const head = [
@@ -30,18 +30,18 @@ async function run(context: GroupContext): Promise<string> {
       'churn',
       'maintenance',
       'walk',
-      'any, on the wall',
+      'any, wall clock',
       'walks',
       'ops/s',
     ];
-    parts.push('The keyspace alone, longest turn in ms of CPU:', table(head, alone));
+    parts.push('The keyspace alone, longest iteration in ms of CPU:', table(head, alone));
   }
   if (cases.includes('churn')) parts.push(await serverTable(context, keys, seconds));
   return parts.join('\n\n');
 }
 
 async function keyspaceRow(keys: number, seconds: number, withWalk: boolean): Promise<string[]> {
-  const title = withWalk ? 'churn during point-in-time walks' : 'churn';
+  const title = withWalk ? 'churn during point-in-time scans' : 'churn';
   progress(`stalls: keyspace alone, ${title}`);
   const result = await keyspaceStalls(keys, seconds, withWalk);
   const { insert, churn, maintenance, walk } = result.longestCpuMs;
@@ -64,9 +64,9 @@ async function serverTable(
 ): Promise<string> {
   const head = [
     '',
-    'longest turn, CPU',
-    'on the wall',
-    '99.9 % of turns',
+    'longest iteration, CPU',
+    'wall clock',
+    'iteration p99.9',
     'loop lag metric',
     'longest GC',
     'fork for BGSAVE',
@@ -105,5 +105,5 @@ async function serverTable(
       await server.stop();
     }
   }
-  return `Servers, in ms; a probe sends PING every ms beside 20 connections at P16:\n\n${table(head, rows)}`;
+  return `Servers, in ms. A probe sends PING every ms while 20 connections run at P16:\n\n${table(head, rows)}`;
 }

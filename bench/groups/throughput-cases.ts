@@ -1,6 +1,6 @@
 /**
- * The commands of the throughput tables: what is sent, what must be there before, over how many keys.
- * A case is named by command, pipeline, and what is not usual: `get-p16`, `get-p16-1k-c500`.
+ * Defines the cases of the throughput benchmarks: the command, its initial data and its number of keys. A case name
+ * consists of the command, the pipeline depth and any non-default parameters: `get-p16`, `get-p16-1k-c500`.
  */
 import { createHash } from 'node:crypto';
 import { addingOfJob } from '#bench/load/bullmq.ts';
@@ -9,19 +9,19 @@ import type { Server } from '#bench/servers/server.ts';
 
 export interface CommandLoad {
   /**
-   * A template (see load/template.ts) with VALUE where the value goes; or tells what a program sends to the server at
-   * a port.
+   * A template (see load/template.ts) with VALUE as the placeholder for the value, or a function that returns the
+   * command for the server at `port`.
    */
   readonly command: string | ((port: number) => Promise<Command>);
-  /** Random numbers are below it. */
+  /** The exclusive upper bound of random numbers. */
   readonly keys: number;
-  /** A value is part of it, so that its size matters. */
+  /** True if the value size affects the command. */
   readonly sized: boolean;
-  /** Sent before the first round so many times, over the same keys. */
+  /** Sent `count` times before the first round, over the same keys. */
   readonly before?: { readonly command: string; readonly count: number };
-  /** 'empty': each round starts with no keys, so that it adds. */
+  /** With 'empty', each round starts with no keys, so that the command adds data. */
   readonly start?: 'empty';
-  /** Sent before each round, for every so many requests once: what the round takes away. */
+  /** Refills the data that a round consumes. It is sent before each round, once per `perRequests` requests. */
   readonly stock?: { readonly command: string; readonly perRequests: number };
   /** redis-benchmark cannot send it. */
   readonly ownGenerator?: true;
@@ -30,12 +30,12 @@ export interface CommandLoad {
 const KEYS = 100_000;
 const COLLECTIONS = 10_000;
 const LISTS = 1_000;
-/** Also degrees, north of which is no place. */
+/** The random numbers are also used as latitudes, which GEOADD accepts only up to about 85 degrees. */
 const PLACES = 80;
 const EIGHT_FIELDS = 'f1 1 f2 2 f3 3 f4 4 f5 5 f6 6 f7 7 field VALUE';
 const TEN_KEYS = Array.from({ length: 10 }, (_, at) => `{__same_int__}:${at}`);
 const MSET = `MSET ${TEN_KEYS.map((key) => `${key} VALUE`).join(' ')}`;
-/** A script's place in a template, whose words are parted by spaces. */
+/** Replaces the spaces in a script with tabs, because templates are split at spaces. */
 const lua = (text: string): string => text.replaceAll(' ', '\t');
 const sha1 = (text: string): string => createHash('sha1').update(text).digest('hex');
 
@@ -91,7 +91,7 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
     keys: LISTS,
     sized: true,
     start: 'empty',
-    // lists are chosen at random, some are longer than others
+    // Stock 30% extra, because lists are chosen at random and differ in length.
     stock: { command: `LPUSH list:__rand_int__ ${TWENTY_VALUES}`, perRequests: 20 / 1.3 },
   },
   sadd: {
@@ -132,7 +132,7 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
     stock: { command: 'XADD stream:__rand_int__ * field VALUE', perRequests: 1 },
   },
   setbit: {
-    // numbers with zeros before them are no offsets
+    // The offset is fixed, because a number with leading zeros is not a valid offset.
     command: 'SETBIT bits:__rand_int__ 1000 1',
     keys: KEYS,
     sized: false,
@@ -179,7 +179,7 @@ export const COMMANDS: Readonly<Record<string, CommandLoad>> = {
     command: `MGET ${TEN_KEYS.join(' ')}`,
     keys: KEYS,
     sized: true,
-    // keys are chosen at random: all but two in a hundred are there then
+    // Keys are chosen at random, so this creates about 98% of them.
     before: { command: MSET, count: 4 * KEYS },
     ownGenerator: true,
   },
@@ -211,7 +211,10 @@ export const ALL: readonly ThroughputCase[] = Object.entries(COMMANDS).flatMap((
   ),
 );
 
-/** All commands and pipelines with what is usual, and for GET and SET one thing changed at a time. */
+/**
+ * The default cases: all commands and pipeline depths with default parameters and, for GET and SET, one parameter
+ * changed at a time.
+ */
 export const USUAL: readonly string[] = ALL.filter(
   ({ name, pipeline, valueBytes, connections }) => {
     if (valueBytes === USUAL_BYTES && connections === USUAL_CONNECTIONS) return true;
@@ -222,12 +225,12 @@ export const USUAL: readonly string[] = ALL.filter(
   },
 ).map(({ name }) => name);
 
-/** The template with a value of so many bytes. */
+/** Replaces VALUE in `template` with a value of `valueBytes` bytes. */
 export function withValue(template: string, valueBytes: number): string {
   return template.replaceAll('VALUE', 'x'.repeat(valueBytes));
 }
 
-/** What is sent to this server again and again. */
+/** Returns the command that the load sends repeatedly to this server. */
 export async function toSend(
   { command }: CommandLoad,
   { port }: Server,
@@ -236,7 +239,7 @@ export async function toSend(
   return typeof command === 'string' ? withValue(command, valueBytes) : await command(port);
 }
 
-/** `GET, P16`, and what is not usual. */
+/** Returns a title such as `GET, P16`, followed by any non-default parameters. */
 export function titleOf({ name, pipeline, valueBytes, connections }: ThroughputCase): string {
   const size = valueBytes === USUAL_BYTES ? '' : ', 1 KiB';
   const clients = connections === USUAL_CONNECTIONS ? '' : `, ${connections} connections`;

@@ -1,4 +1,4 @@
-/** Operations a second and CPU per operation, against peers that keep nothing on disk. */
+/** Measures operations per second and CPU per operation, compared with Redis and Valkey without persistence. */
 import {
   compare,
   type ComparedCase,
@@ -24,7 +24,7 @@ const SYNC = 'Holdfast, sync, 3 voters';
 const REDIS = 'Redis, no persistence';
 const VALKEY = 'Valkey, no persistence';
 
-/** Of our own generator; redis-benchmark warms up while it learns the rate. */
+/** The warm-up for Holdfast's load generator. redis-benchmark warms up while its rate is calibrated. */
 const WARM_UP_COMMANDS = 20_000;
 
 export const RATIOS: readonly Ratio[] = [
@@ -41,7 +41,7 @@ export const throughput: Group = {
   run,
 };
 
-/** Ours of both durabilities, and peers that keep nothing. */
+/** Returns Holdfast with both durability settings, and the comparison servers without persistence. */
 export function comparedServers(peers: readonly Program[]): ServerKind[] {
   return [
     holdfast({ title: ASYNC, voters: 1, durability: 'async' }),
@@ -61,7 +61,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
     await stopAll(servers);
   }
   const titles = servers.map(({ title }) => title);
-  return `50 connections and values of 64 bytes unless said otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
+  return `50 connections and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`;
 }
 
 /** One case as a load on any server; used by the TLS table as well. */

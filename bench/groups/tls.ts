@@ -1,4 +1,6 @@
-/** What encryption costs: the same loads with TLS and without; the peers show our certificate. */
+/**
+ * Measures the cost of TLS by running the same loads with and without it. Redis and Valkey use Holdfast's certificate.
+ */
 import {
   compare,
   LEGEND,
@@ -18,9 +20,9 @@ const PLAIN = 'Holdfast, async';
 const TLS = 'Holdfast, async, TLS';
 
 const RATIOS: readonly Ratio[] = [
-  { heading: 'TLS: ours ÷ Redis', ours: TLS, theirs: 'Redis, TLS' },
-  { heading: 'TLS: ours ÷ Valkey', ours: TLS, theirs: 'Valkey, TLS' },
-  { heading: 'ours: TLS ÷ plain', ours: TLS, theirs: PLAIN },
+  { heading: 'TLS: Holdfast ÷ Redis', ours: TLS, theirs: 'Redis, TLS' },
+  { heading: 'TLS: Holdfast ÷ Valkey', ours: TLS, theirs: 'Valkey, TLS' },
+  { heading: 'Holdfast: TLS ÷ plaintext', ours: TLS, theirs: PLAIN },
 ];
 
 const NAMES = ['get', 'set'].flatMap((command) => [1, 16, 64].map((at) => `${command}-p${at}`));

@@ -1,10 +1,10 @@
-/** BullMQ as a load: what it sends for a new job. */
+/** Captures the command that BullMQ sends to add a job, for use as a load. */
 import { Queue } from 'bullmq';
 import { type Command, Redis } from 'ioredis';
 
 const DATA = { to: 'ann@example.com', template: 'welcome', language: 'en' };
 
-/** The words of the command by which a job is added, whose script the server knows from then on. */
+/** Returns the arguments of the command that adds a job. The server has its script loaded afterwards. */
 export async function addingOfJob(port: number): Promise<readonly string[]> {
   const client = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null });
   const sent: string[][] = [];
@@ -16,7 +16,7 @@ export async function addingOfJob(port: number): Promise<readonly string[]> {
     sent.push(words);
     return send(command, stream);
   };
-  // a hash tag, as for clusters: ours want one slot
+  // Use a hash tag, because Holdfast requires all keys of a script to be in one slot.
   const queue = new Queue('mails', { connection: client, prefix: '{shop}' });
   try {
     await queue.add('mail', DATA);
@@ -25,6 +25,6 @@ export async function addingOfJob(port: number): Promise<readonly string[]> {
     client.disconnect();
   }
   const added = sent.findLast(([name]) => name === 'evalsha');
-  if (added === undefined) throw new Error('BullMQ adds jobs by something else than a script');
+  if (added === undefined) throw new Error('BullMQ did not add the job with EVALSHA');
   return added;
 }

@@ -1,6 +1,6 @@
 /**
- * What client processes that connect before they are measured have in common. Such a process says when it is
- * connected, begins when it is told anything, and prints {@link Observed} as JSON.
+ * Provides the protocol of client processes that connect before the measurement starts. Such a process prints `ready`
+ * once connected, starts on any input on stdin, and prints {@link Observed} as JSON.
  */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
@@ -20,7 +20,7 @@ export function fail(reason: string): never {
   process.exit(1);
 }
 
-/** Says that all are connected; resolves when the load is to begin. */
+/** Reports that all clients are connected, and resolves when the load should start. */
 export async function told(): Promise<void> {
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');

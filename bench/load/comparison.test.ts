@@ -8,12 +8,12 @@ function run(perSecond: number, cpuMicroseconds = 5): Measurement {
   return { perSecond, cpuMicroseconds, cpuMicrosecondsOfAll: cpuMicroseconds, ...times };
 }
 
-test('the middle run counts, and the middle of CPU by itself', () => {
+test('throughput and CPU medians are computed separately', () => {
   const outcomes = [run(3, 1), run(1, 2), run(2, 3)];
   expect(middle(outcomes)).toMatchObject({ perSecond: 2, cpuMicroseconds: 2 });
 });
 
-test('ratios are of medians; one without its server is left out', () => {
+test('ratios use medians, and a ratio with a missing server is omitted', () => {
   const rows = [{ title: 'SET', outcomes: [[run(50, 6), run(1), run(60)], [run(100)]] }];
   const ratios = [
     { heading: 'a ÷ b', ours: 'a', theirs: 'b' },

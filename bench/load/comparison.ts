@@ -1,6 +1,6 @@
 /**
- * The same loads on several servers in turn. All servers are up at the same time, rounds go around them,
- * so that a slow minute of the machine hits everybody; medians count.
+ * Runs the same load on several servers and renders the medians as a table. All servers run at the same time and rounds
+ * alternate between them, so that a slow period of the machine affects all of them.
  */
 import { cell, figure, ratio, table } from '#bench/measure/markdown.ts';
 import { median, medianBy } from '#bench/measure/median.ts';
@@ -15,7 +15,7 @@ import {
 
 /** One load on one server. */
 export interface Run {
-  /** Before the first round: what the commands find. */
+  /** Loads the initial data before the first round. */
   prepare(): Promise<void>;
   /** Before each round. */
   beforeRound?(seconds: number): Promise<void>;
@@ -29,11 +29,11 @@ export interface ComparedCase {
 
 export interface Row {
   readonly title: string;
-  /** By server: what its rounds gave. */
+  /** The outcomes of all rounds, by server. */
   readonly outcomes: readonly (readonly Outcome[])[];
 }
 
-/** A column that divides one server's figures by another's. */
+/** A column that divides one server's results by another's. */
 export interface Ratio {
   readonly heading: string;
   readonly ours: string;
@@ -50,7 +50,7 @@ export async function compare(
   for (const [at, run] of runs.entries()) {
     await attempt(outcomes[at], async () => {
       await run.prepare();
-      // a round that does not count: a compiler takes a second or two of the server's one processor for a new load
+      // Run a warm-up round, because JIT compilation for a new load takes a second or two of the server's CPU.
       await run.beforeRound?.(seconds);
       await run.run(seconds);
     });
@@ -94,24 +94,24 @@ function plain({ perSecond, cpuMicroseconds, generatorCpu }: Measurement): strin
   return `${figure(perSecond)}/s, ${figure(cpuMicroseconds)} µs CPU, ${generator}`;
 }
 
-/** From here on the load generator is taken for the limit. */
+/** At this CPU utilization or above, the load generator counts as the bottleneck. */
 const GENERATOR_BUSY = 0.93;
 
 export const LEGEND =
-  'operations a second (p50 / p99 of the time to answer a pipeline, ms; CPU of the serving process per ' +
-  'operation, µs; after a + that of its other processes); `*`: the load generator was at its limit; ' +
-  'ratios: operations a second, and CPU per operation (less is better), ours to theirs';
+  'cells show operations per second (p50 / p99 latency of a pipeline in ms; CPU per operation of the serving ' +
+  'process + its other processes in µs); `*`: the load generator was saturated; ' +
+  'ratios divide Holdfast by the other server, for operations per second and for CPU per operation (lower is better)';
 
-/** For the text above a table: whether the load generator was ever the limit. */
+/** Returns a sentence with the load generator's peak CPU utilization, for the text above a table. */
 export function describeGenerator(rows: readonly Row[]): string {
   const measured = rows
     .flatMap(({ outcomes }) => outcomes.flat())
     .filter((one): one is Measurement => !isFailure(one));
   const busiest = Math.max(0, ...measured.map(({ generatorCpu }) => generatorCpu));
-  return `The load generator took at most ${Math.round(busiest * 100)} % of its processor.`;
+  return `The load generator used at most ${Math.round(busiest * 100)} % of its CPU.`;
 }
 
-/** @param titles of the servers, by column */
+/** @param titles the server titles, by column. */
 export function renderComparison(
   titles: readonly string[],
   rows: readonly Row[],
@@ -131,7 +131,7 @@ export function renderComparison(
   return table(head, lines);
 }
 
-/** The run with the middle throughput, and the middle of what all runs used; else what went wrong. */
+/** Returns the run with the median throughput, combined with the median CPU of all runs, or the first failure. */
 export function middle(outcomes: readonly Outcome[]): Outcome {
   const failure = outcomes.find(isFailure);
   if (failure !== undefined) return failure;

@@ -1,13 +1,16 @@
 /**
- * Clients that come all at once, as after a failover: `node connection-storm-process.ts PORT SECONDS CLIENTS`, as in
- * client-process.ts. Each sends SET as soon as it is connected, and again with every reply.
- * They count as connected when each has had a reply, and leave by a reset.
+ * Simulates a connection storm, as after a failover: `node connection-storm-process.ts PORT SECONDS CLIENTS` (protocol
+ * in client-process.ts). Each client sends SET as soon as it connects and again after every reply. The clients count as
+ * connected once each has had a reply, and they disconnect with a reset.
  */
 import type { Socket } from 'node:net';
 import { fail, open, report, told } from './client-process.ts';
 import { MeasuredTime } from './measured-time.ts';
 
-/** Clients that wait for their first reply: fewer than a server's backlog, beyond which the kernel has them rest. */
+/**
+ * The maximum number of clients waiting for their first reply. It is below the listen backlog, beyond which the kernel
+ * delays connections.
+ */
 const AT_A_TIME = 400;
 const LONGEST_MS = 60_000;
 const MINUS = 0x2d;
@@ -50,14 +53,14 @@ async function work(request: Buffer): Promise<void> {
   served++;
 }
 
-/** A connection that is closed in the usual way keeps its port for a minute. */
+/** Resets all connections. A normal close would leave their ports in TIME_WAIT for a minute. */
 function leave(): void {
   for (const socket of sockets) socket.resetAndDestroy();
 }
 
 const patience = setTimeout(() => {
   leave();
-  fail(`${served} of ${clients} clients are served after ${LONGEST_MS / 1000} s`);
+  fail(`only ${served} of ${clients} clients were served after ${LONGEST_MS / 1000} s`);
 }, LONGEST_MS);
 await Promise.all(
   Array.from({ length: AT_A_TIME }, async () => {

@@ -1,6 +1,6 @@
 /**
- * The load generator as a process of its own, so that it can have a processor of its own:
- * `node generator-process.ts LOAD` with the load as JSON; prints the result as JSON.
+ * Runs the load generator in its own process, so that it can have its own CPU: `node generator-process.ts LOAD`. It
+ * takes the load and prints the result as JSON.
  */
 import { generate, type Load } from './generator.ts';
 

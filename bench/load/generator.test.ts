@@ -6,7 +6,7 @@ let server: Server;
 
 afterEach(() => server.close());
 
-/** Answers each command, seen by its `*`, with `reply`. */
+/** Starts a server that sends `reply` for each command, recognized by its `*`. */
 async function serve(reply: string): Promise<number> {
   server = createServer((socket) => {
     socket.on('error', () => {});
@@ -20,7 +20,7 @@ async function serve(reply: string): Promise<number> {
   return typeof address === 'object' && address ? address.port : 0;
 }
 
-test('exactly as many commands are sent as were asked for, trailers apart', async () => {
+test('exactly the requested number of commands is sent, not counting trailers', async () => {
   const port = await serve('+OK\r\n');
   const load = { port, commands: ['SET k:__next_int__ v'], connections: 3, pipeline: 16, keys: 10 };
   const result = await generate({ ...load, trailer: 'WAITAOF 1 1 0', count: 1000 });
@@ -28,7 +28,7 @@ test('exactly as many commands are sent as were asked for, trailers apart', asyn
   expect(result.p99Ms).toBeGreaterThanOrEqual(result.p50Ms);
 });
 
-test('an error as a reply ends the run', async () => {
+test('an error reply ends the run', async () => {
   const port = await serve('-ERR unknown command\r\n');
   const load = { port, commands: ['NONE'], connections: 2, pipeline: 1, keys: 10, seconds: 60 };
   await expect(generate(load)).rejects.toThrow('ERR unknown command');

@@ -1,7 +1,7 @@
 /**
- * Our own load generator, for what redis-benchmark cannot do: a command at the end of every pipeline
- * (WAITAOF), several commands in turn, keys that count up, keys of one slot. Like redis-benchmark a
- * connection sends its next pipeline when all replies to the last one are complete.
+ * Generates loads that redis-benchmark cannot: a command at the end of every pipeline (WAITAOF), a mix of commands,
+ * sequential keys, or keys in one slot. As in redis-benchmark, a connection sends its next pipeline once it has all
+ * replies to the previous one.
  */
 import { dial } from '#bench/servers/dial.ts';
 import { Latencies } from './latencies.ts';
@@ -10,7 +10,7 @@ import { Batch, type Command, compile, Numbers } from './template.ts';
 
 export interface Load {
   readonly port: number;
-  /** What the server's certificate is checked by; without it plaintext. */
+  /** The CA that verifies the server's certificate. If absent, the connection is plaintext. */
   readonly caFile?: string | null | undefined;
   /** Templates (see template.ts); one of them is chosen at random for each command. */
   readonly commands: readonly Command[];
@@ -18,23 +18,23 @@ export interface Load {
   readonly trailer?: string;
   readonly connections: number;
   readonly pipeline: number;
-  /** Random numbers are below it. */
+  /** The exclusive upper bound of random numbers. */
   readonly keys: number;
-  /** Ends after so many commands… */
+  /** Ends the load after this many commands. */
   readonly count?: number;
-  /** …or after so much time, which is measured after a warm-up. */
+  /** Ends the load after this time, measured after a warm-up. */
   readonly seconds?: number;
 }
 
 export interface LoadResult {
   readonly perSecond: number;
-  /** Of whole pipelines. */
+  /** Latencies are those of complete pipelines. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly longestMs: number;
   /** All commands, those of the warm-up included. */
   readonly commands: number;
-  /** The part of a processor that the generator itself took. */
+  /** The generator's own CPU utilization, as a fraction of one CPU. */
   readonly generatorCpu: number;
 }
 
@@ -102,7 +102,10 @@ class Generator {
     };
   }
 
-  /** `ready`: the kernel has connected; `answered`: so has the server, which may have many to accept. */
+  /**
+   * `ready` resolves when the TCP connection is established. `answered` resolves with the first reply, which may be
+   * much later if the server has many connections to accept.
+   */
   #connect(buffer: Uint8Array): {
     readonly ready: Promise<void>;
     readonly answered: Promise<void>;
@@ -128,13 +131,13 @@ class Generator {
       batch.refresh(sentCommands);
       repliesLeft = sentCommands + (last === null ? 0 : 1);
       sentAtMs = performance.now();
-      // all of it was sent once all replies are there: the buffer can be used again
+      // The buffer can be reused, because all replies arrive before the next write.
       socket.write(batch.whole);
     };
     const received = (bytes: Uint8Array, length: number): void => {
       repliesLeft -= scanner.scan(bytes, 0, length);
       if (scanner.error !== '') {
-        this.#fail(new Error(`the server answered: ${scanner.error}`));
+        this.#fail(new Error(`the server returned an error: ${scanner.error}`));
         socket.destroy();
       } else if (repliesLeft === 0) {
         answered.resolve();

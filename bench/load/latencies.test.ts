@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Latencies } from './latencies.ts';
 
-test('percentiles are those of what was added', () => {
+test('percentiles match the recorded latencies', () => {
   const latencies = new Latencies();
   expect(latencies.percentile(0.5)).toBe(0);
   for (let ms = 1; ms <= 100; ms++) latencies.add(ms - 0.005);

@@ -1,4 +1,4 @@
-/** Latencies in buckets of 10 µs up to 5 s: exact enough for percentiles, and cheap to count. */
+/** Records latencies in a histogram with 10 µs buckets up to 5 s, which is cheap and precise enough for percentiles. */
 
 const BUCKET_MS = 0.01;
 const BUCKETS = 500_000;
@@ -19,7 +19,7 @@ export class Latencies {
     return this.#longestMs;
   }
 
-  /** The least latency (rounded up to a bucket) that this part of all did not exceed; 0 without any. */
+  /** Returns the latency at quantile `part`, rounded up to a bucket, or 0 if there are no samples. */
   percentile(part: number): number {
     const wanted = Math.ceil(this.#total * part);
     let seen = 0;

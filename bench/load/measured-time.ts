@@ -1,4 +1,4 @@
-/** What a client process observes: nothing for a short while, since all has to warm up, then for so many seconds. */
+/** Measures throughput and latency in a client process for a fixed time, after a short warm-up. */
 import { Latencies } from './latencies.ts';
 import type { Observed } from './measurement.ts';
 
@@ -9,7 +9,7 @@ export class MeasuredTime {
   readonly #latencies = new Latencies();
   readonly #startMs = performance.now();
   #done = 0;
-  /** When warm; 0 before. */
+  /** The time at which the warm-up ended, or 0 before that. */
   #fromMs = 0;
   #doneBefore = 0;
   #cpuBefore = process.cpuUsage();
@@ -18,7 +18,9 @@ export class MeasuredTime {
     this.#seconds = seconds;
   }
 
-  /** So many operations were sent then, and are done now. What was observed, once time is over. */
+  /**
+   * Records that `operations` sent at `sentMs` have completed. Returns the result once the time is up, and null before.
+   */
   done(sentMs: number, operations: number): Observed | null {
     const nowMs = performance.now();
     this.#done += operations;

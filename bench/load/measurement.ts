@@ -1,26 +1,26 @@
-/** What one run of load against one server gave. */
+/** Defines the result of one benchmark run against one server. */
 import { type Server } from '#bench/servers/server.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 
-/** What the load generator itself can tell. */
+/** The results that the load generator measures itself. */
 export interface Observed {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Commands in all, also those outside of the time that was measured. */
+  /** All commands, including those outside the measured time. */
   readonly commands: number;
-  /** The part of a processor that the generator took; near 1 it was the limit. */
+  /** The generator's CPU utilization. A value near 1 means that it was the bottleneck. */
   readonly generatorCpu: number;
 }
 
 export interface Measurement extends Observed {
-  /** Processor time for one command, of the process that serves. */
+  /** The serving process's CPU time per command. */
   readonly cpuMicroseconds: number;
-  /** The same of all processes of the server: its replicas and log members too. */
+  /** The CPU time per command of all the server's processes, including replicas and log members. */
   readonly cpuMicrosecondsOfAll: number;
 }
 
-/** The server cannot do what was asked of it; said in the table instead of a figure. */
+/** A failed run. The table shows the message instead of a number. */
 export interface Failure {
   readonly failed: string;
 }
@@ -31,7 +31,7 @@ export function isFailure(outcome: Outcome): outcome is Failure {
   return 'failed' in outcome;
 }
 
-/** Runs a load, and counts what the server's processes use meanwhile. */
+/** Runs a load and measures the CPU time of the server's processes. */
 export async function withCpu(server: Server, load: () => Promise<Observed>): Promise<Measurement> {
   const before = server.pids().map(cpuNanoseconds);
   const observed = await load();

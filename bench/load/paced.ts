@@ -1,4 +1,4 @@
-/** redis-benchmark takes a number of requests, not a time: here is how many fill the time. */
+/** Runs redis-benchmark for a given time, by converting the time to the request count that redis-benchmark requires. */
 import type { Server } from '#bench/servers/server.ts';
 import type { Observed } from './measurement.ts';
 import { benchmark, type BenchmarkLoad } from './redis-benchmark.ts';
@@ -15,7 +15,7 @@ export class PacedBenchmark {
     this.#load = load;
   }
 
-  /** Learns the rate by a short run, which also warms up. */
+  /** Calibrates the rate with a short run, which is also a warm-up. */
   async learn(): Promise<void> {
     const { pipeline, connections } = this.#load;
     const requests = LEAST_REQUESTS * pipeline * (connections === 1 ? 1 : 2);

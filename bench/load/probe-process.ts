@@ -1,6 +1,6 @@
 /**
- * A client that sends PING every millisecond on a connection of its own: `node probe-process.ts PORT
- * SECONDS`; prints as JSON how long the replies took. Waits of its own processor are in it as well.
+ * Sends PING every millisecond on its own connection and prints the latencies as JSON: `node probe-process.ts PORT
+ * SECONDS`. The latencies include the probe's own waits for a CPU.
  */
 import { dial } from '#bench/servers/dial.ts';
 import { Latencies } from './latencies.ts';

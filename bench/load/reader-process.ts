@@ -1,21 +1,21 @@
 /**
- * A client that writes at the primary and reads at the replica: `node reader-process.ts PRIMARY REPLICA SECONDS` with
- * ports; prints {@link Freshness} as JSON. One write at a time; after its reply it reads until it finds what it wrote.
+ * Measures replication lag: `node reader-process.ts PRIMARY REPLICA SECONDS`, with two ports. It writes to the primary,
+ * one value at a time, and reads from the replica until it sees that value. Prints {@link Freshness} as JSON.
  */
 import { dial } from '#bench/servers/dial.ts';
 import { Latencies } from './latencies.ts';
 
-/** How long after a write the replica showed it, the way of the read that did included. */
+/** The time from a write's reply until the replica returned the value, including that read's round trip. */
 export interface Freshness {
   readonly writes: number;
-  /** Writes that the first read after their reply did not find. */
+  /** The number of writes that the first read did not see. */
   readonly missed: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly longestMs: number;
 }
 
-/** Between two writes, at random up to this: so that they keep no step with a server's timers. */
+/** The maximum random pause between writes, which keeps them from synchronizing with a server's timers. */
 const LONGEST_PAUSE_MS = 4;
 const KEY = 'fresh';
 
@@ -48,7 +48,7 @@ async function open(port: number): Promise<Ask> {
 const [primaryPort, replicaPort, seconds] = process.argv.slice(2).map(Number);
 const write = await open(primaryPort);
 const read = await open(replicaPort);
-// refused outside of a cluster, where a replica answers anybody
+// Outside cluster mode this returns an error, but replicas then serve reads anyway.
 await read('READONLY');
 
 const latencies = new Latencies();

@@ -1,4 +1,4 @@
-/** One run of `redis-benchmark`, the load generator that Redis itself is measured with. */
+/** Runs `redis-benchmark`, Redis' own load generator, and parses its output. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { endedChildrenSeconds } from '#bench/measure/process-cpu.ts';
@@ -14,7 +14,7 @@ export interface BenchmarkLoad {
   readonly keys: number;
 }
 
-/** Sends `requests` commands. Rejects with the server's words when one is answered by an error. */
+/** Sends `requests` commands. Rejects with the server's message if it returns an error. */
 export async function benchmark(
   server: Server,
   load: BenchmarkLoad,
@@ -31,7 +31,7 @@ export async function benchmark(
   ];
   const startMs = performance.now();
   const childrenBefore = endedChildrenSeconds();
-  // prints the first error and stops; an unreachable server likewise
+  // redis-benchmark prints the first error and exits, also if the server is unreachable.
   const output = await promisify(execFile)(program, args, { timeout: 600_000 }).catch(
     (error: Error & { stdout?: string; stderr?: string }) => ({
       stdout: `${error.stdout ?? ''}${error.stderr ?? error.message}`,
@@ -45,7 +45,7 @@ export async function benchmark(
   };
 }
 
-/** The one line of figures that `redis-benchmark --csv` (7.0) prints for a command of our own. */
+/** Parses the result line that `redis-benchmark --csv` (7.0) prints for a custom command. */
 export function parseCsv(output: string): Pick<Observed, 'perSecond' | 'p50Ms' | 'p99Ms'> {
   const rows = output
     .split('\n')

@@ -5,7 +5,7 @@ const STREAM =
   '+OK\r\n:12\r\n$5\r\nhello\r\n$-1\r\n$0\r\n\r\n*2\r\n:1\r\n*2\r\n$1\r\na\r\n+b\r\n*0\r\n*-1\r\n';
 const REPLIES = 8;
 
-test('every reply is counted once, wherever the stream is cut', () => {
+test('every reply is counted once, wherever the stream is split', () => {
   const bytes = Buffer.from(STREAM);
   for (let size = 1; size <= bytes.length; size++) {
     const scanner = new ReplyScanner();
@@ -18,7 +18,7 @@ test('every reply is counted once, wherever the stream is cut', () => {
   }
 });
 
-test('a reply counts with its last byte and not before', () => {
+test('a reply is counted only when its last byte arrives', () => {
   const bytes = Buffer.from('*2\r\n$2\r\nab\r\n:1\r\n');
   const scanner = new ReplyScanner();
   expect(scanner.scan(bytes, 0, bytes.length - 1)).toBe(0);

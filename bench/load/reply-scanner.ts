@@ -1,6 +1,6 @@
 /**
- * Counts complete replies (RESP2) in a stream of bytes that is cut anywhere, without keeping any: what a
- * load generator has to know of a reply and no more. An array counts as one, with all that is in it.
+ * Counts complete RESP2 replies in a byte stream that may be split anywhere, without storing them. An array with all
+ * its elements counts as one reply.
  */
 
 const CR = 0x0d;
@@ -11,7 +11,7 @@ const BULK = 0x24;
 const ZERO = 0x30;
 
 export class ReplyScanner {
-  /** The first error that came as a reply; '' while there is none. */
+  /** The first error reply, or '' if there has been none. */
   error = '';
   /** The first byte of the line that is being read; 0 between lines. */
   #kind = 0;
@@ -55,7 +55,7 @@ export class ReplyScanner {
     return complete;
   }
 
-  /** A line has ended; returns 1 when a reply has. */
+  /** Handles the end of a line. Returns 1 if it completes a reply. */
   #line(): number {
     if (this.#kind === BULK && !this.#negative) {
       this.#bulkLeft = this.#number + 2;

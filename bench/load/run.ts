@@ -1,4 +1,4 @@
-/** Runs our load generator and our probe as processes on the clients' processor. */
+/** Starts the load generator and the other benchmark clients as processes on the client CPU. */
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -17,10 +17,10 @@ const SUBSCRIBERS = join(import.meta.dirname, 'subscribers-process.ts');
 const WAITERS = join(import.meta.dirname, 'waiters-process.ts');
 const CROWD = join(import.meta.dirname, 'connection-storm-process.ts');
 const READER = join(import.meta.dirname, 'reader-process.ts');
-/** Of what is not bounded in time by itself: a fill of many keys, a soak. */
+/** The timeout for long client processes, such as a large fill or a soak. */
 const LONGEST_MS = 24 * 3_600_000;
 
-/** Rejects with the server's own words when it answers an error. */
+/** Rejects with the server's message if it returns an error. */
 export async function runLoad(load: Load): Promise<LoadResult> {
   return (await clientProcess(GENERATOR, JSON.stringify(load))) as LoadResult;
 }
@@ -30,12 +30,12 @@ export interface Probe {
   readonly p999Ms: number;
 }
 
-/** PING every millisecond, beside whatever else goes on. */
+/** Sends PING every millisecond and returns the latencies. */
 export async function runProbe(port: number, seconds: number): Promise<Probe> {
   return (await clientProcess(PROBE, String(port), String(seconds))) as Probe;
 }
 
-/** Writes at a primary, and looks for it at its replica. */
+/** Measures the replication lag between a primary and its replica. */
 export async function runReader(
   { port, replicaPort }: ReplicatedServer,
   seconds: number,
@@ -43,7 +43,7 @@ export async function runReader(
   return (await clientProcess(READER, `${port}`, `${replicaPort}`, `${seconds}`)) as Freshness;
 }
 
-/** Connects a publisher, and subscribers of its channel. What this resolves with begins the load. */
+/** Connects a publisher and its subscribers. Resolves with a function that starts the load. */
 export function connectSubscribers(
   port: number,
   seconds: number,
@@ -54,13 +54,13 @@ export function connectSubscribers(
 
 export interface Waiting {
   readonly waiters: number;
-  /** They are dealt out to the waiters in turn. */
+  /** The number of lists, assigned to the waiters in round-robin order. */
   readonly lists: number;
-  /** That are under way at a time. */
+  /** The number of pushes in flight. */
   readonly pushes: number;
 }
 
-/** Connects clients that wait at lists, and one that pushes. What this resolves with begins the load. */
+/** Connects clients that block on lists, and one that pushes. Resolves with a function that starts the load. */
 export function connectWaiters(
   port: number,
   seconds: number,
@@ -69,7 +69,10 @@ export function connectWaiters(
   return connectedProcess(WAITERS, port, seconds, waiters, lists, pushes);
 }
 
-/** Has clients come at once, who work from then on. What this resolves with begins to measure. */
+/**
+ * Connects many clients at once, which then keep sending commands. Resolves with a function that starts the
+ * measurement.
+ */
 export function connectCrowd(
   port: number,
   seconds: number,
@@ -78,7 +81,7 @@ export function connectCrowd(
   return connectedProcess(CROWD, port, seconds, clients);
 }
 
-/** Starts a process as in client-process.ts: connecting is no part of the load. */
+/** Starts a process that follows client-process.ts, so that connecting is not measured. */
 async function connectedProcess(
   script: string,
   ...numbers: readonly number[]
@@ -93,7 +96,7 @@ async function connectedProcess(
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const next = async (): Promise<string> => {
     const { value, done } = await lines.next();
-    if (done === true) throw new Error('the clients ended');
+    if (done === true) throw new Error('the client process exited');
     return value;
   };
   await next();
@@ -114,7 +117,7 @@ async function clientProcess(...words: string[]): Promise<unknown> {
   }
 }
 
-/** `count` commands as fast as the server takes them. */
+/** Sends `count` commands as fast as the server accepts them. */
 export async function fill(
   { port, caFile }: Endpoint,
   commands: readonly Command[],

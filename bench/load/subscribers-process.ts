@@ -1,7 +1,7 @@
 /**
- * Subscribers of one channel and a publisher: `node subscribers-process.ts PORT SECONDS SUBSCRIBERS`, as in
- * client-process.ts, a message to one subscriber being one operation. A few messages are under way at a time: the next
- * is published when all subscribers have one more.
+ * Runs a publisher and the subscribers of one channel: `node subscribers-process.ts PORT SECONDS SUBSCRIBERS` (protocol
+ * in client-process.ts). One operation is one message to one subscriber. A few messages are in flight, and the next is
+ * published when all subscribers have received another.
  */
 import { open, report, told } from './client-process.ts';
 import { MeasuredTime } from './measured-time.ts';
@@ -11,7 +11,7 @@ const PAYLOAD = 'x'.repeat(64);
 const PUBLISH = `*3\r\n$7\r\nPUBLISH\r\n$4\r\n${CHANNEL}\r\n$64\r\n${PAYLOAD}\r\n`;
 const MESSAGE_BYTES = `*3\r\n$7\r\nmessage\r\n$4\r\n${CHANNEL}\r\n$64\r\n${PAYLOAD}\r\n`.length;
 const CONFIRMATION_BYTES = `*3\r\n$9\r\nsubscribe\r\n$4\r\n${CHANNEL}\r\n:1\r\n`.length;
-/** Messages to all subscribers together that are under way, at most; but one message in any case. */
+/** The maximum number of deliveries in flight across all subscribers. At least one message is always in flight. */
 const MOST_UNDER_WAY = 64;
 /** Connections that are opened at a time. */
 const AT_A_TIME = 100;

@@ -22,7 +22,7 @@ test('a short batch has fewer commands, a trailer comes once and last', () => {
   expect(text(batch)).toMatch(/WAITAOF\r\n\$1\r\n1\r\n\$1\r\n1\r\n\$1\r\n0\r\n$/);
 });
 
-test('same numbers are the same within a command, random ones are below the range', () => {
+test('__same_int__ is constant within a command, and random numbers stay within the range', () => {
   const numbers = new Numbers(1000, 7);
   const batch = new Batch(
     [compile('MSET {__same_int__}a __rand_int__ {__same_int__}b 1')],
@@ -41,14 +41,14 @@ test('same numbers are the same within a command, random ones are below the rang
   expect(seen.size).toBeGreaterThan(50);
 });
 
-test('variants all occur', () => {
+test('all command variants are generated', () => {
   const batch = new Batch([compile('SET a 1'), compile('DEL a')], null, 64, new Numbers(1000, 3));
   batch.refresh();
   expect(text(batch)).toMatch(/SET/);
   expect(text(batch)).toMatch(/DEL/);
 });
 
-test('words with spaces and any bytes are sent as they are', () => {
+test('arguments with spaces or binary bytes are sent unchanged', () => {
   const { bytes } = compile(['SET', 'a b', '\x00\xff']);
   expect(Buffer.from(bytes).toString('latin1')).toBe(
     '*3\r\n$3\r\nSET\r\n$3\r\na b\r\n$2\r\n\x00\xff\r\n',

@@ -1,7 +1,7 @@
 /**
- * Commands as they are sent again and again: encoded once, with places where a number of twelve digits is
- * written anew each time. `__rand_int__` is a random number, as in redis-benchmark; `__same_int__` is
- * random and the same all over one command (keys in one slot); `__next_int__` counts up from 0.
+ * Encodes a command once as a template whose placeholders are overwritten with a 12-digit number for each request.
+ * `__rand_int__` is random, as in redis-benchmark. `__same_int__` is random but the same throughout one command, which
+ * keeps keys in one slot. `__next_int__` counts up from 0.
  */
 
 const PLACEHOLDER = /__(?:rand|same|next)_int__/g;
@@ -13,22 +13,22 @@ interface Place {
   readonly kind: 'rand' | 'same' | 'next';
 }
 
-/** One command with its places. */
+/** An encoded command and the positions of its placeholders. */
 export interface Template {
   readonly bytes: Uint8Array;
   readonly places: readonly Place[];
 }
 
-/** Words separated by single spaces or, where they have spaces themselves, one by one. A character is a byte. */
+/** Arguments separated by single spaces, or an array if they contain spaces. Each character is one byte. */
 export type Command = string | readonly string[];
 
-/** A request as clients write it. */
+/** Encodes a request as RESP. */
 export function encode(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }
 
 export function compile(command: Command): Template {
-  // all placeholders have as many characters as digits
+  // Each placeholder is exactly as long as the 12 digits that replace it.
   const text = encode(typeof command === 'string' ? command.split(' ') : command);
   const places = [...text.matchAll(PLACEHOLDER)].map(({ 0: match, index }): Place => {
     return { offset: index, kind: match.slice(2, 6) as Place['kind'] };
@@ -36,19 +36,19 @@ export function compile(command: Command): Template {
   return { bytes: Buffer.from(text, 'latin1'), places };
 }
 
-/** Where numbers come from: shared by all connections of a generator. */
+/** The source of numbers, shared by all connections of a generator. */
 export class Numbers {
   readonly #range: number;
   #next = 0;
   #state: number;
 
-  /** @param range random numbers are below it */
+  /** @param range the exclusive upper bound of random numbers. */
   constructor(range: number, seed: number) {
     this.#range = range;
     this.#state = seed | 1;
   }
 
-  /** Below the range. */
+  /** Returns a random number below the range. */
   random(): number {
     return this.below(this.#range);
   }
@@ -67,16 +67,16 @@ export class Numbers {
   }
 }
 
-/** The bytes of one pipeline of a connection, written over again and again. */
+/** The reusable buffer for one pipeline of a connection. */
 export class Batch {
   readonly bytes: Uint8Array;
-  /** What is to be sent: the part of `bytes` that is in use. */
+  /** The part of `bytes` to send. */
   whole: Uint8Array;
   readonly #variants: readonly Template[];
   readonly #trailer: Template | null;
   readonly #numbers: Numbers;
   readonly #pipeline: number;
-  /** By command: which variant, and where it starts. */
+  /** The variant and the start offset of each command. */
   readonly #chosen: Int32Array;
   readonly #starts: Int32Array;
   #laidOut = -1;
@@ -102,9 +102,9 @@ export class Batch {
     this.whole = this.bytes;
   }
 
-  /** New numbers everywhere; `commands` of them, at most those of the pipeline. */
+  /** Writes new numbers into a batch of `commands` commands, at most the pipeline depth. */
   refresh(commands = this.#pipeline): void {
-    // with one variant everything but the numbers stays where it is
+    // With a single variant, only the numbers change.
     if (this.#variants.length > 1 || commands !== this.#laidOut) this.#layOut(commands);
     for (let command = 0; command < commands; command++) {
       this.#fill(this.#variants[this.#chosen[command]].places, this.#starts[command]);

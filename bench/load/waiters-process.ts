@@ -1,7 +1,7 @@
 /**
- * Clients that wait in BLPOP, and one that pushes for them: `node waiters-process.ts PORT SECONDS WAITERS LISTS
- * PUSHES`, as in client-process.ts. A push that was handed over is one operation. So many pushes are under way at a
- * time; each is for the list that got none for longest, so that somebody waits there.
+ * Runs clients that block in BLPOP and one client that pushes: `node waiters-process.ts PORT SECONDS WAITERS LISTS
+ * PUSHES` (protocol in client-process.ts). One operation is one delivered push, and PUSHES are in flight at a time.
+ * Pushes go to the lists in round-robin order, so that each finds a blocked client.
  */
 import type { Socket } from 'node:net';
 import { fail, open, report, told } from './client-process.ts';
@@ -13,21 +13,21 @@ const VALUE_BYTES = 64;
 const [port, seconds, waiters, lists, pushes] = process.argv.slice(2).map(Number);
 const buffer = new Uint8Array(1 << 16);
 
-/** Names and values are of one length, and so are replies. */
+/** Names and values have a fixed length, so replies do too. */
 function nameOf(list: number): string {
   return `list:${String(list).padStart(4, '0')}`;
 }
 
-/** A push under way has a number, which stands in its value. */
+/** Each push in flight has a number, which is encoded in its value. */
 function valueOf(push: number): string {
   return String(push).padStart(4, '0').padEnd(VALUE_BYTES, 'x');
 }
 
 const REPLY_BYTES = encode([nameOf(0), valueOf(0)]).length;
 const NUMBER_AT = REPLY_BYTES - VALUE_BYTES - 2;
-/** By push: when it was sent. */
+/** The send time of each push. */
 const sentMs: number[] = [];
-/** Those that are sent at the end of this turn, in one write. */
+/** The pushes to send in one write at the end of this event-loop iteration. */
 let next: number[] = [];
 let list = 0;
 let time: MeasuredTime | null = null;
@@ -50,8 +50,8 @@ function send(): void {
 
 function handedOver(bytes: Uint8Array, length: number): void {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, length).toString('latin1');
-  // short as it is, it comes in one piece
-  if (length !== REPLY_BYTES) fail(`instead of a value came ${text}`);
+  // The reply is short enough to arrive in one read.
+  if (length !== REPLY_BYTES) fail(`expected a value, but received ${text}`);
   const number = Number(text.slice(NUMBER_AT, NUMBER_AT + 4));
   const observed = time?.done(sentMs[number], 1) ?? null;
   if (observed === null) push(number);

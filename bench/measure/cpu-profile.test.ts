@@ -16,7 +16,7 @@ const PROFILE: CpuProfile = {
   timeDeltas: [1000, 10, 20, 30, 40],
 };
 
-test('self time of a function is that of all its places in the tree, without idle time', () => {
+test('the self time of a function sums all its nodes in the tree and excludes idle time', () => {
   expect(byFunction(PROFILE)).toEqual([
     { name: 'find keyspace/store.ts:10', part: 0.4 },
     { name: '(garbage collector)', part: 0.4 },
@@ -25,7 +25,7 @@ test('self time of a function is that of all its places in the tree, without idl
   expect(idlePart(PROFILE)).toBeCloseTo(1000 / 1100);
 });
 
-test('rooms are what the path says', () => {
+test('modules are derived from the path', () => {
   expect(byRoom(PROFILE)[0]).toEqual({ name: '#node/keyspace', part: 0.6 });
   expect(roomOf('file:///x/src/base/bytes.ts', 'f')).toBe('#base');
   expect(roomOf('file:///x/src/node/server/node.ts', 'f')).toBe('#node/server');
@@ -33,7 +33,7 @@ test('rooms are what the path says', () => {
   expect(roomOf('', 'set')).toBe('built-in functions');
 });
 
-test('the newest inspector counts', () => {
+test('the most recent inspector URL is used', () => {
   const log =
     'a\nDebugger listening on ws://127.0.0.1:1/a\nDebugger listening on ws://127.0.0.1:2/b\n';
   expect(inspectorUrl(log)).toBe('ws://127.0.0.1:2/b');

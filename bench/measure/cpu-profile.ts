@@ -1,4 +1,4 @@
-/** Where the time goes, from a profile of V8's sampling profiler (`Profiler.stop`). */
+/** Summarizes a profile from V8's sampling profiler (`Profiler.stop`) by function and by module. */
 
 export interface CpuProfile {
   readonly nodes: readonly ProfileNode[];
@@ -20,7 +20,7 @@ interface ProfileNode {
 
 export interface Share {
   readonly name: string;
-  /** Of the time in which the thread was not idle. */
+  /** The fraction of the thread's non-idle time. */
   readonly part: number;
 }
 
@@ -34,12 +34,12 @@ export function byFunction(profile: CpuProfile): Share[] {
   });
 }
 
-/** Self time by room (`#node/keyspace`), Node's own code, and V8's own entries. */
+/** Self time by module (`#node/keyspace`), Node's own code, and V8's own entries. */
 export function byRoom(profile: CpuProfile): Share[] {
   return shares(profile, ({ callFrame: { functionName, url } }) => roomOf(url, functionName));
 }
 
-/** The part of the time in which the thread had nothing to do. */
+/** Returns the fraction of time in which the thread was idle. */
 export function idlePart(profile: CpuProfile): number {
   const { total, idle } = times(profile, () => '');
   return total === 0 ? 0 : idle / total;
@@ -48,7 +48,7 @@ export function idlePart(profile: CpuProfile): number {
 export function roomOf(url: string, functionName: string): string {
   const [, room] = /\/src\/(base|(?:node|operator)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
   if (room !== undefined) return room === 'base' ? '#base' : `#${room}`;
-  if (url.endsWith('/dist/node/main.js')) return 'all rooms, built into one file';
+  if (url.endsWith('/dist/node/main.js')) return 'all modules, bundled in one file';
   if (url.startsWith('node:')) return "Node's own JavaScript";
   if (functionName === '(program)') return 'native code: V8, libuv, the kernel';
   if (functionName === '(garbage collector)') return 'garbage collection';

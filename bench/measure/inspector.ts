@@ -1,7 +1,7 @@
 /**
- * Looks into a running node process: SIGUSR1 opens V8's inspector (the process must have been started with
- * `--inspect-port=0`), whose address the process writes to its log. So only the time of the load is
- * measured, and only by the process that it is about.
+ * Connects to the V8 inspector of a running member. SIGUSR1 opens the inspector, and the process writes its address to
+ * its log; it must have been started with `--inspect-port=0`. This allows profiling one process for only the duration
+ * of a load.
  */
 import { readFileSync } from 'node:fs';
 
@@ -26,7 +26,8 @@ export class Inspector {
       this.#waiting.delete(id);
     });
     socket.addEventListener('close', () => {
-      for (const { reject } of this.#waiting.values()) reject(new Error('the inspector went away'));
+      for (const { reject } of this.#waiting.values())
+        reject(new Error('the inspector connection closed'));
     });
   }
 
@@ -37,7 +38,8 @@ export class Inspector {
     for (;;) {
       const url = inspectorUrl(readFileSync(logFile, 'utf8'));
       if (url !== null) return new Inspector(await connected(url));
-      if (performance.now() > deadlineMs) throw new Error(`process ${pid} opens no inspector`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`process ${pid} did not open its inspector`);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
   }

@@ -1,12 +1,15 @@
-/** Markdown tables, and how figures are written in them. */
+/** Formats Markdown tables and the numbers in them. */
 
-/** The first column is text, all others are figures. */
+/** Renders a table whose first column is left-aligned and whose other columns are right-aligned. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const rule = head.map((_cell, at) => (at === 0 ? '---' : '---:'));
   return [head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
-/** Three significant digits at most, thousands set apart: `1,234,567`, `12.3`, `0.123`. */
+/**
+ * Formats a number with three significant digits or, from 100, as an integer with separators: `1,234,567`, `12.3`,
+ * `0.123`.
+ */
 export function figure(value: number): string {
   if (!Number.isFinite(value)) return '–';
   if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en');
@@ -22,7 +25,7 @@ export function mebibytes(bytes: number): string {
   return `${figure(bytes / 2 ** 20)} MiB`;
 }
 
-/** Keeps a text inside its cell. */
+/** Escapes text for use in a table cell. */
 export function cell(text: string): string {
   return text.replaceAll(/\s+/g, ' ').replaceAll('|', '\\|').trim();
 }

@@ -1,12 +1,12 @@
-/** The middle of some figures: what a noisy machine disturbs least. */
+/** Computes medians, which are robust against a noisy machine. */
 
-/** The lower of the two middle ones when their number is even; NaN of none. */
+/** Returns the median: the lower middle value for an even count, and NaN for an empty list. */
 export function median(figures: readonly number[]): number {
   const sorted = figures.toSorted((a, b) => a - b);
   return sorted.length === 0 ? Number.NaN : sorted[Math.floor((sorted.length - 1) / 2)];
 }
 
-/** The one with the middle figure. */
+/** Returns the item with the median value. */
 export function medianBy<T>(items: readonly T[], figure: (item: T) => number): T {
   const sorted = items.toSorted((a, b) => figure(a) - figure(b));
   return sorted[Math.floor((sorted.length - 1) / 2)];

@@ -1,10 +1,10 @@
 /**
- * How much processor time a process has used, from the scheduler's own accounts: on a machine that others
- * use too, CPU per operation says more than operations per second.
+ * Reads the CPU time of a process from the scheduler's accounting. On a shared machine, CPU per operation is more
+ * meaningful than operations per second.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** Nanoseconds on a processor of all threads that live, by /proc/PID/task/TID/schedstat. */
+/** Returns the CPU time of all live threads in nanoseconds, from /proc/PID/task/TID/schedstat. */
 export function cpuNanoseconds(pid: number): number {
   let sum = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -13,12 +13,12 @@ export function cpuNanoseconds(pid: number): number {
   return sum;
 }
 
-/** The same of the main thread alone. */
+/** Returns the CPU time of the main thread in nanoseconds. */
 export function mainThreadNanoseconds(pid: number): number {
   return parseSchedstat(readFileSync(`/proc/${pid}/schedstat`, 'latin1'));
 }
 
-/** The first figure: time spent on a processor. */
+/** Returns the first field, which is the time spent on a CPU. */
 export function parseSchedstat(content: string): number {
   return content === '' ? 0 : Number(content.split(' ')[0]);
 }
@@ -29,30 +29,30 @@ export interface Ticks {
   readonly kernel: number;
 }
 
-/** Of all threads of the process. */
+/** Returns the ticks of all threads of the process. */
 export function processTicks(pid: number): Ticks {
   return parseTicks(readFileSync(`/proc/${pid}/stat`, 'latin1'));
 }
 
-/** Of the main thread. */
+/** Returns the ticks of the main thread. */
 export function mainThreadTicks(pid: number): Ticks {
   return parseTicks(readFileSync(`/proc/${pid}/task/${pid}/stat`, 'latin1'));
 }
 
-/** The name in parentheses may hold anything, so fields are counted behind it. */
+/** The process name in parentheses may contain any character, so fields are counted after it. */
 export function parseTicks(stat: string): Ticks {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return { user: Number(fields[11]), kernel: Number(fields[12]) };
 }
 
-/** Seconds that ended children of this process have used; exact to a clock tick of 10 ms. */
+/** Returns the CPU seconds used by this process's exited children, with a resolution of 10 ms. */
 export function endedChildrenSeconds(): number {
   const stat = readFileSync('/proc/self/stat', 'latin1');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
-/** A thread may end while we look. */
+/** Returns '' if the file is gone, because a thread may exit at any time. */
 function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'latin1');

@@ -1,11 +1,11 @@
-/** Resident memory of a process. */
+/** Reads the resident memory of a process from /proc. */
 import { readFileSync } from 'node:fs';
 
 export function residentBytes(pid: number): number {
   return parseResident(readFileSync(`/proc/${pid}/status`, 'latin1'));
 }
 
-/** Without the pages of files: those of a program are in memory once, however many processes run it. */
+/** Returns the anonymous resident memory. It excludes file-backed pages, which all processes of a program share. */
 export function ownBytes(pid: number): number {
   return parseResident(readFileSync(`/proc/${pid}/status`, 'latin1'), 'RssAnon');
 }

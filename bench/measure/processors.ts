@@ -1,12 +1,11 @@
 /**
- * Who runs on which processor: the load generator on the last one, everything that serves on all others,
- * so that the generator does not compete with what it measures. With one processor, or without
- * `taskset`, everybody shares.
+ * Pins the load generator to the last CPU and the servers to all others, so that they do not compete. With one CPU or
+ * without `taskset`, nothing is pinned.
  */
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 
-/** Before pinning, which hides the others from this process. */
+/** Read before pinning, which hides the other CPUs from this process. */
 export const PROCESSORS = availableParallelism();
 let pinned = false;
 
@@ -18,11 +17,11 @@ export function pinServers(): void {
     execFileSync('taskset', ['-a', '-c', '-p', servers, String(process.pid)], { stdio: 'ignore' });
     pinned = true;
   } catch {
-    // no taskset, or processors are dealt out otherwise here: said above the tables
+    // taskset is missing or not permitted. The text above the tables reports that nothing is pinned.
   }
 }
 
-/** What goes before the load generator's command. */
+/** Returns the command prefix that pins the load generator. */
 export function clientPrefix(): string[] {
   return pinned ? ['taskset', '-c', String(PROCESSORS - 1)] : [];
 }

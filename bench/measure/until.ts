@@ -1,13 +1,13 @@
-/** Waiting for what a server shows only when it is asked. */
+/** Polls a server or process until a condition holds. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuNanoseconds } from './process-cpu.ts';
 
 const LONGEST_MS = 1_800_000;
 const QUIET_MS = 1000;
-/** Of a processor. */
+/** A fraction of one CPU. */
 const QUIET_SHARE = 0.05;
 
-/** Asks every `everyMs` until `done`; the milliseconds that it took. Rejects with "no `what`" after half an hour. */
+/** Polls `done` every `everyMs` and resolves with the elapsed milliseconds. Rejects after 30 minutes. */
 export async function until(
   done: () => boolean | Promise<boolean>,
   what: string,
@@ -15,17 +15,17 @@ export async function until(
 ): Promise<number> {
   const startMs = performance.now();
   while (!(await done())) {
-    if (performance.now() - startMs > LONGEST_MS) throw new Error(`no ${what}`);
+    if (performance.now() - startMs > LONGEST_MS) throw new Error(`timed out waiting for ${what}`);
     await sleep(everyMs);
   }
   return performance.now() - startMs;
 }
 
-/** Waits until a process has done next to nothing for a second. */
+/** Waits until a process has been almost idle for a second. */
 export async function untilQuiet(pid: number): Promise<void> {
   await until(async () => {
     const beforeNs = cpuNanoseconds(pid);
     await sleep(QUIET_MS);
     return cpuNanoseconds(pid) - beforeNs < QUIET_MS * 1e6 * QUIET_SHARE;
-  }, `rest of process ${pid}`);
+  }, `process ${pid} to become idle`);
 }

@@ -1,4 +1,4 @@
-/** Two shards between which slots are moved, ours or Valkey's. At first the source has all slots. */
+/** Starts two Holdfast or Valkey shards and migrates slots between them. The source initially owns all slots. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -13,7 +13,7 @@ const LOOK_MS = 100;
 const PATIENCE_MS = 600_000;
 
 export interface Shard {
-  /** Where its primary takes clients. */
+  /** The client port of the primary. */
   readonly port: number;
   /** Its processes, the primary first. */
   readonly pids: readonly number[];
@@ -23,9 +23,9 @@ export interface ShardPair {
   readonly title: string;
   readonly source: Shard;
   readonly target: Shard;
-  /** Resolves when no snapshot is being made. */
+  /** Resolves once no snapshot is in progress. */
   calm(): Promise<void>;
-  /** Resolves when the source has given these slots away; rejects when it has given up once. */
+  /** Resolves once the source has migrated these slots. Rejects on the first failed attempt. */
   move(first: number, last: number): Promise<void>;
 }
 
@@ -61,7 +61,7 @@ interface SteeredShard extends Shard {
   give(to: string, first: number, last: number): Promise<void>;
 }
 
-/** From now on the bench alone says which slots the shard gives away. */
+/** Takes control of the shard's migrations, so that only the benchmark starts them. */
 async function steered(
   cluster: LocalCluster,
   shard: string,
@@ -74,7 +74,7 @@ async function steered(
   const client = cluster.clientOf(primary.name);
   const putMoves = client.putMoves.bind(client);
   let goal: Parameters<typeof putMoves>[0] = { to: [] };
-  // local mode, which has the same client, would even the slots out again
+  // Local mode uses the same client and would otherwise rebalance the slots.
   client.putMoves = () => putMoves(goal);
   const others = members.filter((member) => member !== primary);
   return {
@@ -85,7 +85,7 @@ async function steered(
       await putMoves(goal);
       await until('slots have moved', async () => {
         const { moves } = await cluster.statusOf(primary.name);
-        if (!moves) throw new Error(`${primary.name} is the primary no more`);
+        if (!moves) throw new Error(`${primary.name} is no longer the primary`);
         if (moves.lastFailure !== null) throw new Error(moves.lastFailure.reason);
         return moves.slotsToGo === 0;
       });
@@ -142,7 +142,7 @@ async function startValkey(
   const args = Object.entries(config).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const child = spawn('valkey-server', args, { stdio: 'ignore' });
   const ended = once(child, 'exit');
-  // it ends what it has forked
+  // SIGTERM lets Valkey stop its forked children.
   const end = (): boolean => child.kill('SIGTERM');
   process.once('exit', end);
   stops.push(() => {
@@ -150,8 +150,8 @@ async function startValkey(
     end();
     return ended;
   });
-  await until('valkey-server answers', async () => {
-    if (child.exitCode !== null) throw new Error(`valkey-server ended with ${child.exitCode}`);
+  await until('valkey-server responds', async () => {
+    if (child.exitCode !== null) throw new Error(`valkey-server exited with ${child.exitCode}`);
     return (await request({ port }, ['PING']).catch(() => '')) !== '';
   });
   return { port, busPort, pids: [child.pid ?? 0] };
@@ -159,7 +159,7 @@ async function startValkey(
 
 async function calm(servers: readonly { readonly port: number }[]): Promise<void> {
   for (const server of servers) {
-    await until('no snapshot is made', async () => {
+    await until('no snapshot is in progress', async () => {
       return !(await request(server, ['INFO', 'persistence'])).includes('_in_progress:1');
     });
   }
@@ -168,7 +168,7 @@ async function calm(servers: readonly { readonly port: number }[]): Promise<void
 async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
   const deadlineMs = performance.now() + PATIENCE_MS;
   while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(`waited in vain until ${what}`);
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
     await sleep(LOOK_MS);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Clients that write while slots move, and follow MOVED at once: `node writers-process.ts WRITING`, as JSON. For each
- * line that it is told it prints what they have {@link Felt} since the line before.
+ * Runs clients that write during a slot migration and follow MOVED immediately: `node writers-process.ts WRITING`, with
+ * a JSON argument. For each line on stdin, it prints the latencies ({@link Felt}) since the previous line.
  */
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,19 +10,22 @@ import { fail, open } from '#bench/load/client-process.ts';
 import { Latencies } from '#bench/load/latencies.ts';
 
 export interface Writing {
-  /** Of the source, and of the target. */
+  /** The ports of the source and the target. */
   readonly ports: readonly [number, number];
-  /** So many write to keys of all slots, and rest for so long after each reply. */
+  /** The number of clients that write to keys in all slots. Each pauses for `restMs` after a reply. */
   readonly writers: number;
   readonly restMs: number;
-  /** Writes, in the order in which their slots move. Each is repeated until it is redirected: it meets its cut-over. */
+  /**
+   * Writes in the order in which their slots migrate. Each is repeated until it is redirected, which measures its
+   * cut-over.
+   */
   readonly chased: readonly string[];
 }
 
 export interface Felt {
   readonly p99Ms: number;
   readonly longestMs: number;
-  /** How long each chased write took that met a cut-over, until the target had acknowledged it. */
+  /** The latency of each chased write that was redirected, until the target acknowledged it. */
   readonly cutOversMs: readonly number[];
 }
 
@@ -58,7 +61,7 @@ async function connect(port: number): Promise<Ask> {
     });
 }
 
-/** Asks one shard after the other; which of them has done it. */
+/** Follows redirects between the two shards. Returns the index of the shard that ran the command. */
 async function follow(shards: readonly Ask[], first: number, command: string): Promise<number> {
   let at = first;
   while (!(await shards[at](command))) at = 1 - at;
@@ -80,7 +83,7 @@ async function write(): Promise<never> {
 async function chase(): Promise<void> {
   const shards = await Promise.all(ports.map(connect));
   for (const command of chased) {
-    // its slot may have gone with the one before
+    // This slot may already have migrated together with the previous one.
     for (let isHere = await shards[0](command); isHere; ) {
       await sleep(1);
       const sentMs = performance.now();

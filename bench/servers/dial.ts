@@ -1,18 +1,18 @@
-/** A connection to a server of this machine, plaintext or TLS, that reads into a buffer of its user. */
+/** Opens a plaintext or TLS connection to a local server, reading into a buffer that the caller provides. */
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
 export interface Endpoint {
   readonly port: number;
-  /** What a client must trust; null or absent without TLS. */
+  /** The CA file to trust; null or absent for plaintext. */
   readonly caFile?: string | null | undefined;
 }
 
 export interface Dialling {
-  /** May be shared by connections: what is in it is used up before {@link received} returns. */
+  /** Connections may share the buffer, because its content is consumed before {@link received} returns. */
   readonly buffer: Uint8Array;
-  /** bytes[0, length) came; `bytes` is the buffer, or with TLS another one. */
+  /** Called when bytes[0, length) arrive. `bytes` is `buffer`, except with TLS. */
   readonly received: (bytes: Uint8Array, length: number) => void;
   readonly ready?: () => void;
 }

@@ -1,4 +1,4 @@
-/** A port of this machine that nobody listens on. */
+/** Finds an unused TCP port on this machine. */
 import { createServer } from 'node:net';
 
 export function freePort(): Promise<number> {

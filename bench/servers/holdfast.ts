@@ -1,4 +1,4 @@
-/** Our own servers: one shard as processes of local mode, with memory that is not the limit. */
+/** Starts Holdfast for benchmarks: one shard in local mode, without a memory limit. */
 import { readFileSync } from 'node:fs';
 import type { Options } from '#node/config/options.ts';
 import { LocalCluster } from '#local/cluster.ts';
@@ -8,15 +8,15 @@ import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 
 export interface HoldfastServer extends Server {
   readonly cluster: LocalCluster;
-  /** Of the primary: what its process says. */
+  /** The primary's log file. */
   readonly logFile: string;
-  /** Of the primary: port of /metrics. */
+  /** The primary's metrics port. */
   readonly metricsPort: number;
   /** When the present process of this member was started, by `performance.now()`. */
   startedMs(name: string): number;
-  /** The process whose client port this is. */
+  /** Returns the PID of the member with this client port. */
   pidAt(clientPort: number): number;
-  /** Files of the certificate that it shows to clients. */
+  /** The files of the certificate that the server presents to clients. */
   readonly certificate: { readonly key: string; readonly certificate: string; readonly ca: string };
 }
 
@@ -28,7 +28,7 @@ export interface HoldfastOptions {
   readonly withoutReplica?: true;
   readonly durability: 'sync' | 'async';
   readonly tls?: boolean;
-  /** Options of the nodes beyond what a bench needs anyway. */
+  /** Additional member options. */
   readonly nodeOptions?: Partial<Options>;
 }
 
@@ -36,12 +36,14 @@ const MEMORY = '16Gi';
 const STORAGE = '100Gi';
 const SHARD = '0001';
 /**
- * The inspector of a member chooses its port itself when a signal starts it: all members are on one
- * machine. Read by `node`, not by us.
+ * Lets each member's inspector choose a free port, because all members run on one machine. Node reads this variable.
  */
 const NODE_OPTIONS = '--inspect-port=0';
 
-/** 3 voters, sync: a reply means on two of three disks. 1 voter, sync: on its own disk. */
+/**
+ * With sync durability, a write is acknowledged once it is on two of three disks (3 voters) or on the only disk (1
+ * voter).
+ */
 export function holdfast(options: HoldfastOptions): ServerKind<HoldfastServer> {
   return { title: options.title, start: (directory) => start(options, directory) };
 }
@@ -65,7 +67,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
   const pids = new Map<string, number>();
   const startedMs = new Map<string, number>();
   process.env['NODE_OPTIONS'] = NODE_OPTIONS;
-  // a limit would be reached by structures that are measured; there is memory enough, or the run ends
+  // Disable the memory limit, which the measured structures could reach.
   const { durability } = options;
   const nodeOptions: Partial<Options> = { maxmemory: 0, durability, ...options.nodeOptions };
   const cluster = new LocalCluster({
@@ -80,7 +82,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
       }
       if (event.type === 'exited' && event.restartInMs !== null) {
         process.stderr.write(
-          `${event.name} ended with ${event.code ?? event.signal}:\n${lastLines(event.logFile)}\n`,
+          `${event.name} exited with ${event.code ?? event.signal}:\n${lastLines(event.logFile)}\n`,
         );
       }
     },
@@ -118,7 +120,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
   }
 }
 
-/** The cluster that is started. */
+/** Returns the definition of the benchmark cluster. */
 export function benchDefinition({
   voters,
   withoutReplica,
@@ -139,7 +141,7 @@ export function benchDefinition({
   };
   const [definition] = defineClusters(parseManifests('bench', JSON.stringify(manifest)));
   if (voters === 3) return definition;
-  // fewer copies than a manifest may ask for: to measure one disk against one disk
+  // A manifest does not allow a single log copy, but comparing one disk with one disk needs it.
   const transactionLog = { ...definition.spec.transactionLog, copies: 1 };
   return { ...definition, spec: { ...definition.spec, transactionLog } };
 }

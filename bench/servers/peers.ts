@@ -1,4 +1,4 @@
-/** The servers that ours are measured against: redis-server and valkey-server of this machine. */
+/** Starts the comparison servers, redis-server and valkey-server, as installed on this machine. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -14,7 +14,7 @@ const NAMES: Readonly<Record<Program, string>> = {
 };
 
 const MEMORY_ONLY = ['--save', '', '--appendonly', 'no'];
-/** As near as a single server comes to our promise: on its own disk before the reply. */
+/** The closest that a single server gets to Holdfast's durability: each write is on its disk before the reply. */
 const DURABLE = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
 
 /** Without snapshots and log. */
@@ -34,7 +34,7 @@ export interface CertificateFiles {
   readonly ca: string;
 }
 
-/** In memory, with TLS and somebody else's certificate. */
+/** Without persistence, and with TLS using the given certificate. */
 export function withTls(program: Program, files: CertificateFiles): ServerKind {
   const title = `${NAMES[program]}, TLS`;
   const config = [
@@ -55,8 +55,8 @@ export function withTls(program: Program, files: CertificateFiles): ServerKind {
 }
 
 /**
- * The strongest promise that Valkey makes: a primary and a replica that both sync their append-only file;
- * whoever asks by `WAITAOF 1 1 0` waits for both.
+ * Valkey's strongest durability: a primary and a replica that both sync their append-only file. A client that sends
+ * `WAITAOF 1 1 0` waits for both.
  */
 export function waitAof(): ServerKind {
   const title = 'Valkey, primary + replica, WAITAOF 1 1';
@@ -69,7 +69,7 @@ export function withReplica(program: Program): ServerKind<ReplicatedServer> {
   return { title, start: (directory) => startPair(program, title, directory, MEMORY_ONLY) };
 }
 
-/** `7.0.15`; null when the program is not on this machine. */
+/** Returns a version such as `7.0.15`, or null if the program is not installed. */
 export function versionOf(program: Program): string | null {
   try {
     const text = execFileSync(program, ['--version'], { encoding: 'utf8' });
@@ -91,7 +91,7 @@ async function start(
   const listen = caFile === null ? ['--port', `${port}`] : ['--port', '0', '--tls-port', `${port}`];
   const args = [...listen, '--bind', '127.0.0.1', '--dir', directory, ...config];
   const child = spawn(program, args, { stdio: 'ignore' });
-  // members of ours notice by themselves that we are gone
+  // Unlike Holdfast's members, these servers do not exit with their parent.
   const kill = (): boolean => child.kill('SIGKILL');
   process.once('exit', kill);
   child.once('exit', () => process.off('exit', kill));
@@ -137,7 +137,7 @@ async function startPair(
 
 async function untilListening(port: number, child: ChildProcess, program: string): Promise<void> {
   for (;;) {
-    if (child.exitCode !== null) throw new Error(`${program} ended with ${child.exitCode}`);
+    if (child.exitCode !== null) throw new Error(`${program} exited with ${child.exitCode}`);
     const listening = await new Promise<boolean>((resolve) => {
       const socket = connect(port, '127.0.0.1');
       socket.once('connect', () => {

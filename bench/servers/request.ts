@@ -1,9 +1,9 @@
-/** One command on a connection of its own, for set-up and questions; not for load. */
+/** Sends one command on a new connection, for setup and status queries rather than for load. */
 import { ReplyScanner } from '#bench/load/reply-scanner.ts';
 import { encode } from '#bench/load/template.ts';
 import { dial, type Endpoint } from './dial.ts';
 
-/** Resolves with the reply as it came (RESP2); rejects when it is an error. */
+/** Resolves with the raw RESP2 reply. Rejects if it is an error. */
 export function request(
   endpoint: Endpoint,
   command: readonly string[],
@@ -28,7 +28,7 @@ export function request(
   });
 }
 
-/** The integer that a command is answered by. */
+/** Sends a command and returns its integer reply. */
 export async function integer(endpoint: Endpoint, command: readonly string[]): Promise<number> {
   const reply = await request(endpoint, command);
   if (!reply.startsWith(':')) throw new Error(`${command.join(' ')}: ${reply.trim()}`);

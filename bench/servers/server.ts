@@ -1,10 +1,10 @@
-/** A server that is measured, whatever it is. */
+/** Declares the common interface of benchmarked servers, and starts and stops sets of them. */
 import type { Endpoint } from './dial.ts';
 
 export interface Server extends Endpoint {
   /** The heading of its column. */
   readonly title: string;
-  /** Its processes, the one that serves first. */
+  /** Returns its process IDs, starting with the process that serves clients. */
   pids(): readonly number[];
   stop(): Promise<void>;
 }
@@ -20,7 +20,7 @@ export interface ServerKind<S extends Server = Server> {
   start(directory: string): Promise<S>;
 }
 
-/** Starts one after another; when one fails, those before it are stopped. */
+/** Starts the servers in order. If one fails, those already started are stopped. */
 export async function startAll<S extends Server>(
   kinds: readonly ServerKind<S>[],
   directory: string,

@@ -1,4 +1,4 @@
-/** What a shard asks of its keyspace beyond reading and writing, for the stall benchmark. */
+/** Runs the keyspace's maintenance and scans as a shard does, for the stall benchmark. */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
 
@@ -7,7 +7,7 @@ const FREED_PER_TURN = 256;
 const COMPACTED_PER_TURN = 256;
 const WALKED_PER_STEP = 256;
 
-/** Whoever walks takes what it is given to a file; what that costs is not the keyspace's. */
+/** The visitor does nothing, because writing a snapshot file is not a cost of the keyspace. */
 const NOTHING = (): void => undefined;
 const UNSEEN: WalkVisitor = {
   whole: NOTHING,
@@ -20,19 +20,19 @@ const UNSEEN: WalkVisitor = {
   part: NOTHING,
 };
 
-/** What the shard does in every turn. */
+/** Does the maintenance of one event-loop iteration. */
 export function maintain(keyspace: Keyspace): void {
   keyspace.expireSlice(EXPIRED_PER_TURN);
   keyspace.freeSlice(FREED_PER_TURN);
   keyspace.compactSlice(COMPACTED_PER_TURN);
 }
 
-/** Starts a point-in-time walk. */
+/** Starts a point-in-time scan. */
 export function beginWalk(keyspace: Keyspace): void {
   keyspace.walk.begin(UNSEEN);
 }
 
-/** Goes on with the walk; true when it has seen everything. */
+/** Advances the scan. Returns true when it is complete. */
 export function stepWalk(keyspace: Keyspace): boolean {
   return keyspace.walk.step(WALKED_PER_STEP);
 }

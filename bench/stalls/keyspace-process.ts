@@ -1,17 +1,17 @@
 /**
- * Stalls of the keyspace alone: one process that drives it as the command thread does, in turns of a few
- * commands, and times every turn. `node keyspace-process.ts KEYS SECONDS WALK` (WALK: yes or no); prints
- * JSON. What other processes take of the processor is not in the CPU figures.
+ * Measures stalls of the keyspace alone. It drives the keyspace as the command thread does, a few commands per
+ * iteration, and times each iteration: `node keyspace-process.ts KEYS SECONDS WALK`, where WALK (yes or no) enables
+ * concurrent scans. It prints JSON. CPU times exclude other processes.
  */
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import { beginWalk, maintain, stepWalk } from './keyspace-driver.ts';
 
 export interface KeyspaceStalls {
-  /** Longest turn: churn, a step of the walk, maintenance; the longest of each. */
+  /** The longest iteration of each kind. */
   readonly longestCpuMs: Readonly<Record<'insert' | 'churn' | 'walk' | 'maintenance', number>>;
   readonly longestWallMs: number;
   readonly opsPerSecond: number;
-  /** Walks that were finished. */
+  /** The number of completed scans. */
   readonly walks: number;
   readonly keys: number;
 }
@@ -69,7 +69,7 @@ function churn(): void {
   }
 }
 
-/** As the shard does after a turn: effects are taken, and an index is committed. */
+/** Takes the effects and commits the batch, as the shard does after an iteration. */
 function commit(): void {
   keyspace.effects.clear();
   keyspace.committed(index);

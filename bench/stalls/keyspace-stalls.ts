@@ -1,4 +1,4 @@
-/** Runs the keyspace alone in a process on the servers' processor. */
+/** Runs the keyspace stall benchmark in a child process on the servers' CPUs. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -7,7 +7,7 @@ import type { KeyspaceStalls } from './keyspace-process.ts';
 const PROCESS = join(import.meta.dirname, 'keyspace-process.ts');
 const LONGEST_MS = 3_600_000;
 
-/** As a data member is started: see #local/member-arguments.ts. */
+/** The same option as for a data member; see #local/member-arguments.ts. */
 const V8_OPTIONS = ['--max-old-space-size=12000'];
 
 export async function keyspaceStalls(

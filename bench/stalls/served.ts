@@ -1,6 +1,7 @@
 /**
- * Stalls of whole servers under churn: overwrites with values of 64 to 200 bytes, some deletes, some keys
- * that expire. Ours is watched from inside; all are asked by a probe; the peers fork for a snapshot.
+ * Measures stalls of complete servers under churn: overwrites of 64 to 200 bytes, some deletes and some expiring keys.
+ * A probe pings every server. Holdfast is also measured from inside its process, and Redis and Valkey fork for a
+ * snapshot.
  */
 import { fill, type Probe, runLoad, runProbe } from '#bench/load/run.ts';
 import { Inspector } from '#bench/measure/inspector.ts';
@@ -24,7 +25,7 @@ export interface Served {
   readonly probe: Probe;
 }
 
-/** Fills the server with so many keys of 16 bytes and values of 64. */
+/** Fills the server with `keys` keys of 16 bytes and values of 64 bytes. */
 export async function fillKeys(server: Server, keys: number): Promise<void> {
   await fill(server, [`SET key:__next_int__ ${'x'.repeat(64)}`], keys, keys);
 }
@@ -53,7 +54,7 @@ export async function churnWatched(
   return { ...served, stalls, loopLagMs: await loopLagMs(server) };
 }
 
-/** Churn with a snapshot under way; how long the fork stopped everything, by the server's own account. */
+/** Runs churn during BGSAVE, and returns the fork time that the server reports. */
 export async function churnWithFork(
   server: Server,
   keys: number,
@@ -68,7 +69,7 @@ export async function churnWithFork(
   return { ...served, forkMs: Number(microseconds) / 1000 };
 }
 
-/** The longest delay of a timer since it was last asked, by the node's own metric. */
+/** Returns the longest event-loop lag since the previous scrape, from the member's metric. */
 async function loopLagMs({ metricsPort }: HoldfastServer): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${metricsPort}/metrics`);
   const [, seconds] =

@@ -1,22 +1,21 @@
 /**
- * How long the command thread of a running node was held up, measured inside it: a timer of 1 ms is put
- * into the process by its inspector. Time on the wall also counts what other processes took of the
- * processor; the thread's own processor time between two turns of the timer does not.
+ * Measures stalls of a running member's command thread with a 1 ms timer injected through the inspector. Wall-clock
+ * time between two timer runs includes time lost to other processes; the thread's CPU time does not.
  */
 import type { Inspector } from '#bench/measure/inspector.ts';
 
 export interface Stalls {
-  /** Longest time between two turns of the timer. */
+  /** The longest wall-clock time between two timer runs. */
   readonly wallMs: number;
-  /** Most processor time of the thread between two turns. */
+  /** The most CPU time of the thread between two timer runs. */
   readonly cpuMs: number;
-  /** 99.9 % of turns took no longer, by the wall. */
+  /** The 99.9th percentile of the wall-clock time between timer runs. */
   readonly p999Ms: number;
   /** Longest garbage collection. */
   readonly collectionMs: number;
 }
 
-/** Runs in the node: plain JavaScript, and nothing of ours. */
+/** Evaluated in the member, so it must be plain JavaScript without Holdfast imports. */
 const WATCH = `(() => {
   const { PerformanceObserver, createHistogram } = process.getBuiltinModule('node:perf_hooks');
   const watch = { wallMs: 0, cpuMs: 0, collectionMs: 0, turns: createHistogram() };
@@ -53,7 +52,7 @@ export async function watchStalls(inspector: Inspector): Promise<void> {
   await inspector.evaluate(WATCH);
 }
 
-/** What was seen since {@link watchStalls}; the watch is over. */
+/** Stops measuring and returns the results since {@link watchStalls}. */
 export async function readStalls(inspector: Inspector): Promise<Stalls> {
   return (await inspector.evaluate(READ)) as Stalls;
 }
