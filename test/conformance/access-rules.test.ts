@@ -1,6 +1,6 @@
 /**
- * Access rules that name any command of Redis, here or not: users made of the same rules on a real server and here
- * are shown alike and may do the same.
+ * Compares ACL rules with real Redis and Valkey servers. The rules may name any Redis command, including those that
+ * Holdfast does not implement. Users with the same rules must be displayed identically and have the same permissions.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ACL_CATEGORIES } from '#node/acl/categories.ts';
@@ -32,7 +32,7 @@ function connectionTo(oracle: OracleName): RedisConnection {
   return connection;
 }
 
-/** Of a string or an array of strings. */
+/** Returns the text of a bulk string reply, or of each element of an array reply. */
 function textsOf(reply: string): string[] {
   const value = parseReply(reply);
   const text = (item: ReplyValue): string =>
@@ -40,11 +40,11 @@ function textsOf(reply: string): string[] {
   return Array.isArray(value) ? value.map(text) : [text(value)];
 }
 
-/** What came after 7.0 or was changed then, and what is newer than 7.2 or was changed after it. */
+/** Commands that were added or changed after Redis 7.0. `AFTER_72` has those added or changed after 7.2. */
 const AFTER_70 = /^(client.(no-touch|setinfo)|cluster.myshardid|zrank|zrevrank)$/;
 const AFTER_72 = /^(client.(capa|import-source)|cluster.slot-stats|script.show|wait|waitaof)$/;
 
-/** Do `oracle` and Redis 7.2 have the same command of this name? */
+/** Returns whether this command is the same on `oracle` and on Redis 7.2. */
 function isComparable(name: string, oracle: OracleName): boolean {
   return !AFTER_72.test(name) && !(oracle === 'redis-server' && AFTER_70.test(name));
 }
@@ -67,7 +67,7 @@ const RULES = [
 ];
 
 for (const oracle of ORACLES) {
-  test(`ACL CAT names the commands that it names on ${oracle}, of every category`, async () => {
+  test(`ACL CAT lists the same commands as ${oracle} in every category`, async () => {
     const client = new TestHost().connect();
     for (const category of ACL_CATEGORIES) {
       const [ours, theirs] = [
@@ -82,7 +82,7 @@ for (const oracle of ORACLES) {
     }
   });
 
-  test(`ACL DRYRUN judges every command of Redis as ${oracle}`, async () => {
+  test(`ACL DRYRUN gives the same result as ${oracle} for every Redis command`, async () => {
     const redis = connectionTo(oracle);
     const users = RULES.map((accessString, at) => ({
       ...OPEN_USER,

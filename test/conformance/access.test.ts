@@ -1,12 +1,15 @@
 /**
- * What counts as a hit or a miss in INFO, and what as an access in OBJECT IDLETIME: each command once on a key that is
- * there and once on one that is not, on a real redis-server and on our engine.
+ * Compares with a real redis-server which commands count as keyspace hits or misses in INFO, and which reset OBJECT
+ * IDLETIME. Each command runs once on an existing key and once on a missing key.
  */
 import { expect, test } from 'vitest';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { RedisConnection, startRedis } from './redis-server.ts';
 
-/** By the command that makes the key K: numbers above 9999, since Redis shares the objects of smaller ones. */
+/**
+ * The commands to test, grouped by the command that creates the key K. Integer values are above 9999, because Redis
+ * shares the objects of smaller ones.
+ */
 const COMMANDS: Readonly<Record<string, string>> = {
   'SET K 12000': `GET K,GETEX K,GETEX K EX 100,GETEX K PERSIST,GETDEL K,GETSET K 11111,SET K 11111,SET K 11111 NX,
     SET K 11111 XX,SET K 11111 GET,SET K 11111 KEEPTTL,SETNX K 11111,SETEX K 100 11111,PSETEX K 100000 11111,MGET K,
@@ -34,7 +37,7 @@ const LINES = Object.entries(COMMANDS).flatMap(([setup, commands]) =>
   commands.split(/,\s*/).map((command) => ({ setup, command })),
 );
 
-/** The words of a line whose keys K and L are its own. */
+/** Splits a command into arguments, and replaces K and L with keys that are unique to `owner`. */
 function wordsOf(text: string, owner: string): string[] {
   return text.split(' ').map((word) => (/^[KL]$/.test(word) ? `{key}:${owner}:${word}` : word));
 }
@@ -44,7 +47,7 @@ interface Side {
   readonly counts: () => Promise<readonly number[]>;
 }
 
-/** What the line did: hits, misses, and whether its keys have been accessed just now. */
+/** Runs a command and describes its hits, its misses, and whether it reset the idle time of its keys. */
 async function effectOf({ call, counts }: Side, command: string, owner: string): Promise<string> {
   const [hits, misses] = await counts();
   await call(...wordsOf(command, owner));

@@ -1,4 +1,7 @@
-/** Whom a TLS port serves by the certificate that the client presents: as redis-server with `tls-auth-clients`. */
+/**
+ * Checks that the TLS listener accepts and rejects the same client certificates as redis-server with
+ * `tls-auth-clients`.
+ */
 import { rmSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
@@ -9,10 +12,10 @@ import { TlsFiles } from '#node/net/tls-files.ts';
 import { startWithTls } from './redis-server.ts';
 
 const PONG = utf8('+PONG\r\n');
-/** By the name that Redis has for it. */
+/** Maps each value of Redis's `tls-auth-clients` to Holdfast's `clientAuth`. */
 const MODES = { no: 'none', optional: 'optional', yes: 'required' } as const;
 
-/** Is a PING answered? */
+/** Returns whether a client with this certificate gets a reply to PING. */
 async function isServed(port: number, ca: string, leaf: TestLeaf | null): Promise<boolean> {
   const credentials = leaf === null ? {} : { cert: leaf.cert, key: leaf.key };
   const socket = connect({ port, host: '127.0.0.1', ca, ...credentials });
@@ -36,7 +39,7 @@ afterEach(async () => {
     rmSync(directory, { recursive: true, force: true });
 });
 
-/** Our port in front of nothing but this answer. */
+/** Starts a Holdfast TLS listener that replies PONG to everything, and returns its port. */
 async function listen(
   tls: TlsFiles,
   clientAuth: 'none' | 'optional' | 'required',
@@ -64,7 +67,7 @@ async function listen(
 }
 
 for (const [theirName, clientAuth] of Object.entries(MODES)) {
-  test(`clientAuth ${clientAuth} serves whom redis-server serves with tls-auth-clients ${theirName}`, async () => {
+  test(`clientAuth ${clientAuth} accepts the same clients as redis-server with tls-auth-clients ${theirName}`, async () => {
     const ca = await makeCa();
     const clients: Readonly<Record<string, TestLeaf | null>> = {
       none: null,

@@ -1,6 +1,7 @@
 /**
- * What COMMAND says of each command here, field by field as real servers say it. They are 7.0 and 8.0, we are 7.2:
- * where one of them differs from 7.2 is written down below; nothing else does.
+ * Compares the COMMAND metadata of every command with real servers, field by field. Holdfast implements Redis 7.2, and
+ * the servers are Redis 7.0 and Valkey 8.0, so their known differences from 7.2 are listed below. Any other difference
+ * fails.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandIndex } from '#node/commands/command-index.ts';
@@ -26,7 +27,7 @@ const NAMES = [...new CommandIndex(COMMANDS).commands].flatMap(({ fullName, subc
   ...subcommands.map((sub) => sub.fullName),
 ]);
 
-/** The answers of both sides to the same lines, in RESP3. */
+/** Sends the same commands to Holdfast and to the real server in RESP3, and returns both sets of replies. */
 async function ask(
   oracle: OracleName,
   lines: readonly (readonly string[])[],
@@ -47,14 +48,16 @@ async function ask(
 
 const INFO_FIELDS = 'name arity flags first last step categories tips keys'.split(' ');
 
-/** The key specifications of a command without their notes, which are for people to read. */
+/** Serializes a command's key specifications without their free-text notes. */
 function withoutNotes(keys: Plain): string {
   const { set } = keys as { readonly set: readonly string[] };
   const keep = (name: string, value: unknown): unknown => (name === 'notes' ? undefined : value);
   return JSON.stringify(set.map((key) => JSON.stringify(JSON.parse(key), keep)).sort());
 }
 
-/** COMMAND INFO's answer about one command by field, without its subcommands; empty when it is not known. */
+/**
+ * Returns the fields of one command's COMMAND INFO reply, without subcommands. The map is empty for an unknown command.
+ */
 function fieldsOfInfo(answer: Plain): ReadonlyMap<string, string> {
   const [info] = answer as readonly Plain[];
   if (!Array.isArray(info)) return new Map();
@@ -63,7 +66,7 @@ function fieldsOfInfo(answer: Plain): ReadonlyMap<string, string> {
   return new Map(INFO_FIELDS.map((field, i) => [field, printed(field, info[i])]));
 }
 
-/** COMMAND DOCS' answer by field, without subcommands and what is for people to read. */
+/** Returns the fields of a COMMAND DOCS reply, without subcommands and free text. */
 function fieldsOfDocs(answer: Plain): ReadonlyMap<string, string> {
   const [docs = {}] = Object.values(answer as Record<string, Record<string, Plain>>);
   const texts = new Set(['summary', 'complexity', 'history', 'subcommands']);
@@ -74,7 +77,7 @@ function fieldsOfDocs(answer: Plain): ReadonlyMap<string, string> {
   );
 }
 
-/** `name field` of all that differs; the name alone when they do not know it. */
+/** Returns `name field` for each field that differs, or only the name if the real server does not have the command. */
 async function differences(
   oracle: OracleName,
   subcommand: string,
@@ -94,7 +97,7 @@ async function differences(
   });
 }
 
-/** Where 7.2.4 is as we are, and the other is not; by what has changed. */
+/** The fields in which Holdfast matches Redis 7.2.4 but the real server does not, grouped by reason. */
 const INFO_DIFFERENCES: Readonly<Record<OracleName, Readonly<Record<string, string>>>> = {
   'redis-server': {
     'new in 7.2': 'client|no-touch, client|setinfo, cluster|myshardid, waitaof',
@@ -130,7 +133,7 @@ function known(differing: Readonly<Record<string, string>>): ReadonlySet<string>
 }
 
 for (const oracle of ORACLES) {
-  test(`COMMAND INFO says of every command what ${oracle} says`, async () => {
+  test(`COMMAND INFO matches ${oracle} for every command`, async () => {
     const expected = known(INFO_DIFFERENCES[oracle]);
     const found = await differences(oracle, 'INFO', fieldsOfInfo);
     expect(found.filter((difference) => !expected.has(difference))).toEqual([]);
@@ -138,7 +141,7 @@ for (const oracle of ORACLES) {
 }
 
 test.runIf(ORACLES.includes('valkey-server'))(
-  'COMMAND DOCS says of every command what valkey-server says; 7.0 names arguments otherwise',
+  'COMMAND DOCS matches valkey-server for every command (Redis 7.0 names arguments differently)',
   async () => {
     const expected = known(DOCS_DIFFERENCES);
     const found = await differences('valkey-server', 'DOCS', fieldsOfDocs);
@@ -146,7 +149,7 @@ test.runIf(ORACLES.includes('valkey-server'))(
   },
 );
 
-/** Summaries and complexities of one command and its subcommands: sentences, not a few words or notation. */
+/** Returns the summaries and complexities in a COMMAND DOCS reply that are longer than four words. */
 function sentencesOf(docs: Plain): string[] {
   return Object.entries(docs as Record<string, Plain>).flatMap(([field, value]) => {
     if (field === 'arguments') return [];
@@ -157,7 +160,7 @@ function sentencesOf(docs: Plain): string[] {
 }
 
 for (const oracle of ORACLES) {
-  test(`what COMMAND DOCS says to people is not copied from ${oracle}`, async () => {
+  test(`the descriptions in COMMAND DOCS are not copied from ${oracle}`, async () => {
     const { ours, theirs } = await ask(oracle, [['COMMAND', 'DOCS']]);
     const copied = new Set(sentencesOf(theirs[0]));
     expect(copied.size).toBeGreaterThan(100);
@@ -165,7 +168,7 @@ for (const oracle of ORACLES) {
   });
 }
 
-/** Versions before 8.0 at which a command has learnt something, in order. */
+/** Returns the sorted versions before 8.0 in a command's history. */
 function versionsOf(docs: Plain): string[] {
   const { history } = (Object.values(docs as Record<string, Plain>)[0] ?? {}) as {
     readonly history?: { readonly set: readonly string[] };
@@ -175,7 +178,7 @@ function versionsOf(docs: Plain): string[] {
 }
 
 test.runIf(ORACLES.includes('valkey-server'))(
-  'COMMAND DOCS knows the versions that have changed a command',
+  'COMMAND DOCS lists the versions that changed each command',
   async () => {
     const lines = NAMES.map((name) => ['COMMAND', 'DOCS', name]);
     const { ours, theirs } = await ask('valkey-server', lines);
@@ -209,7 +212,7 @@ test('COMMAND LIST filters as Redis does', async () => {
   }
 });
 
-test('the keys of a command, and what it does with them, are found as Redis finds them', async () => {
+test('COMMAND GETKEYS and GETKEYSANDFLAGS return the same keys and flags as Redis', async () => {
   const commands = `
     GET a | GET a b | MSET a 1 b 2 | MSETNX a 1 b 2 c 3 | DEL a b c | COPY a b REPLACE | LCS a b IDX | PING x
     OBJECT ENCODING a | OBJECT HELP | MEMORY USAGE a | HSET a f v | SET k v | SET k v GET | SET k v NX GET

@@ -1,4 +1,7 @@
-/** What of two replies to the same line must be equal. */
+/**
+ * Normalizes replies before Holdfast and a real server are compared, removing legitimate differences such as element
+ * order, random choices and timing.
+ */
 import type { Line } from './draw.ts';
 import { FAMILIES } from './generate.ts';
 import { bulkContent, parseReply, type ReplyValue } from './reply-parser.ts';
@@ -20,14 +23,14 @@ export const REPLAYS = merged(families.map((family) => family.replays));
 /** The part of a reply that must be equal. */
 export function normalise(line: Line, reply: string): ReplyValue {
   const name = line[0].toUpperCase();
-  // an error may repeat what was sent; of that we print only what is UTF-8
+  // An error may echo the request, and Holdfast echoes only valid UTF-8, so compare up to the first non-ASCII byte.
   if (reply.startsWith('-')) return reply.replace(/[\x80-\xff].*/s, '');
-  // Redis says that small integers are shared, except in a copy (COPY); we always say so
+  // Redis reports small integers as shared, except after COPY. Holdfast always reports them as shared.
   if (name === 'OBJECT' && line[1].toUpperCase() === 'REFCOUNT') {
     return reply.replace(':2147483647', ':1');
   }
   const value = doubles.has(name) ? asNumbers(parseReply(reply)) : parseReply(reply);
-  // an aggregate's value does not say its type: array, set or map
+  // A parsed aggregate does not include its type (array, set or map), so compare the type byte too.
   const type = reply.slice(0, 1);
   const together = unordered.get(name);
   if (together !== undefined) return [type, sorted(value, together)];
@@ -49,7 +52,7 @@ function isHelp(line: Line): boolean {
   return line[1]?.toUpperCase() === 'HELP';
 }
 
-/** What HELP names, without what it says of it: that is in each server's own words. */
+/** Keeps the syntax lines of a HELP reply and drops the explanations, which each server words differently. */
 function withoutExplanations(lines: readonly ReplyValue[]): ReplyValue[] {
   return lines.filter((line) => typeof line !== 'string' || !line.startsWith('+    '));
 }
@@ -65,30 +68,30 @@ function sorted(value: ReplyValue, together: number): ReplyValue {
 
 const NUMBER = /^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/;
 
-/** Doubles, which RESP2 has as bulk strings, without regard to how many digits there are. */
+/** Rewrites doubles, which are bulk strings in RESP2, in a canonical form that ignores the number of printed digits. */
 function asNumbers(value: ReplyValue): ReplyValue {
   if (Array.isArray(value)) return value.map(asNumbers);
   const text = value.startsWith(',') ? value.slice(1, -2) : bulkContent(value);
   return text !== null && NUMBER.test(text) ? `${value.slice(0, 1)}${Number(text)}` : value;
 }
 
-/** Bulk strings become `$`; everything else, null among it, stays. */
+/** Replaces bulk strings with `$` and doubles with `,`. Other values, including null, are kept. */
 function shape(value: ReplyValue): ReplyValue {
   if (Array.isArray(value)) return value.map(shape);
   if (value.startsWith(',')) return ',';
   return bulkContent(value) === null ? value : '$';
 }
 
-/** Is the difference of two times within what the clocks of two processes explain? */
+/** Returns whether two time replies differ by no more than the clocks of two processes can explain. */
 export function timesAgree(line: Line, ours: string, theirs: string): boolean {
   const tolerance = timed.get(line[0].toUpperCase());
   if (tolerance === undefined) return false;
   const [a, b] = [Number(ours.slice(1)), Number(theirs.slice(1))];
-  // beyond 2^53 ms our times are doubles, Redis' are 64-bit integers
+  // Holdfast stores times as doubles and Redis as 64-bit integers, so they round differently above 2^53 ms.
   return a > 0 && b > 0 && Math.abs(a - b) <= tolerance + a * 1e-15;
 }
 
-/** A step of a walk that is not over: what it gives depends on how the table is laid out. */
+/** Returns whether the reply is an unfinished scan, whose elements depend on the hash table's layout. */
 export function isPartOfWalk(line: Line, reply: string): boolean {
   return walks.has(line[0].toUpperCase()) && /^\*2\r\n\$\d+\r\n[1-9]/.test(reply);
 }

@@ -1,6 +1,6 @@
 /**
- * The cases of tair-opensource/resp-compatibility for clusters and Redis 7.2 (compatibility/LICENSE), sent to a real
- * node: lines of commands on an empty server, with the reply that each must get.
+ * Runs the Redis 7.2 cluster test cases of tair-opensource/resp-compatibility (see compatibility/LICENSE) against a
+ * real node. Each case lists commands for an empty server and their expected replies.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ interface Case {
   readonly name: string;
   readonly command: readonly string[];
   readonly result: readonly Plain[];
-  /** Lines have escapes for bytes. */
+  /** The commands contain backslash escapes for binary data. */
   readonly command_binary?: true;
   /** Replies may come in any order. */
   readonly sort_result?: true;
@@ -45,7 +45,7 @@ const ESCAPED: Readonly<Record<string, string>> = {
   b: '\b',
 };
 
-/** The words of a line; quotes keep spaces together. */
+/** Splits a command into arguments. Double quotes group words into one argument. */
 function wordsOf(line: string, escaped: boolean): string[] {
   const text = escaped
     ? line.replace(/\\x([0-9a-f]{2})|\\(.)/gi, (_, digits?: string, letter = '') =>
@@ -57,13 +57,13 @@ function wordsOf(line: string, escaped: boolean): string[] {
   return text.split(/ (?=(?:[^"]*"[^"]*")*[^"]*$)/).map((word) => word.replaceAll('"', ''));
 }
 
-/** Status replies as texts and nulls of RESP2 as null, as the cases have them. */
+/** Strips the `+` from status replies, to match the format of the cases. */
 function valueOf(reply: Plain): Plain {
   if (typeof reply === 'string') return reply.replace(/^\+/, '');
   return Array.isArray(reply) ? reply.map(valueOf) : reply;
 }
 
-/** The innermost lists in order. */
+/** Sorts the innermost arrays. */
 function sorted(value: Plain): Plain {
   if (!Array.isArray(value)) return value;
   return value.some(Array.isArray)
@@ -71,7 +71,7 @@ function sorted(value: Plain): Plain {
     : value.toSorted((a, b) => (textOf(a) < textOf(b) ? -1 : 1));
 }
 
-test('every case gets the replies that it names', async () => {
+test('every case gets its expected replies', async () => {
   const wrong: unknown[] = [];
   for (const { name, command, result, command_binary, sort_result } of CASES) {
     await redis.call('FLUSHALL');

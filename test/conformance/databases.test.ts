@@ -1,4 +1,7 @@
-/** Databases, without cluster mode, beside a real server as it starts by default. */
+/**
+ * Compares multiple databases (SELECT, MOVE, SWAPDB and related commands) in standalone mode with a non-cluster
+ * redis-server.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Draw, type Line } from './draw.ts';
@@ -47,10 +50,10 @@ const EVAL = [
   ["return redis.call('SELECT', 99)", '0'],
 ].map((words) => ['EVAL', ...words]);
 
-/** Of what INFO says the mean time to live is an estimate of its own. */
+/** Removes `avg_ttl` from an INFO reply, because each server estimates it differently. */
 const withoutTimes = (reply: string): string => reply.replaceAll(/avg_ttl=\d+|\$\d+\r\n# Key/g, '');
 
-test('the same replies at every edge', async () => {
+test('edge cases of the database commands get the same replies as on Redis', async () => {
   const { redis, run } = await openPlainPair(server, 2);
   for (const line of [...EDGES, ...EVAL, ['SELECT', '9'], ...EVAL, ['RESET']]) {
     const ours = withoutTimes(run(line));
@@ -59,7 +62,7 @@ test('the same replies at every edge', async () => {
   redis.close();
 });
 
-/** A line about databases, of which there are few, so that they meet. */
+/** Generates a database command. It uses only four databases, so that the commands interact. */
 function drawSwitch(draw: Draw): string[] {
   const number = (): string => draw.of(['0', '1', '2', '3']);
   const random = draw.random.below(20);
@@ -83,7 +86,7 @@ for (const [at, family] of Object.keys(FAMILIES).entries()) {
       const lines: Line[] = Array.from({ length: 100 }, () =>
         random.chance(0.15) ? drawSwitch(draw) : drawLine(draw, FAMILIES[family]),
       );
-      // what BY finds nothing for is in any order there
+      // Redis returns elements in any order if their BY keys are missing.
       const comparable = lines.filter((line) => !line.includes('w_*'));
       await compareReplies(told, redis, comparable, run);
     }
@@ -121,7 +124,7 @@ test.each(Object.entries(SCENARIOS))('%s', async (_, lines) => {
   await pair.runAll(lines);
 });
 
-test('CLIENT LIST and MONITOR name the database', async () => {
+test('CLIENT INFO and MONITOR show the selected database', async () => {
   const { host, redis, run } = await openPlainPair(server, 2);
   const monitor = host.connect();
   const theirs = await RedisConnection.open(server.port);

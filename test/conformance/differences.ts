@@ -1,6 +1,6 @@
 /**
- * Where an oracle answers otherwise than Redis 7.2, which we are. A difference that is not in this table fails
- * the tests.
+ * Lists the known cases in which a reference server (Redis 7.0 or Valkey 8.0) replies differently from Holdfast, which
+ * implements Redis 7.2. Any difference that is not listed fails the tests.
  */
 import type { Line } from './draw.ts';
 import { infoAsIn70 } from './families/streams.ts';
@@ -33,13 +33,13 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'redis-server',
-    why: '7.2 keeps a small set of texts as a listpack; 7.0 had intsets and hashtables only',
+    why: '7.2 stores a small set of strings as a listpack; 7.0 has only intsets and hashtables',
     applies: (line, ours, theirs) =>
       isEncoding(line) && /listpack/.test(ours) && /hashtable/.test(theirs),
   },
   {
     oracle: 'redis-server',
-    why: '7.2 knows ZRANK WITHSCORE; 7.0 took one member and nothing else',
+    why: '7.2 supports ZRANK WITHSCORE; 7.0 accepts only a member',
     applies: (line, _ours, theirs) =>
       /^z(rev)?rank$/i.test(line[0]) &&
       line.length > 3 &&
@@ -47,7 +47,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'of several libraries or functions that are there any may be named',
+    why: 'if several libraries or functions already exist, the error may name any of them',
     applies: (line: Line, ours: string, theirs: string) =>
       /^function$/i.test(line[0]) &&
       /^-ERR (Function|Library) \S+ already exists/.test(ours) &&
@@ -56,19 +56,19 @@ const DIFFERENCES: readonly Difference[] = [
   })),
   {
     oracle: 'valkey-server',
-    why: 'what scripts are told there does not speak of Redis',
+    why: 'script errors in Valkey do not mention Redis',
     applies: (_line, ours, theirs) =>
       ours.startsWith('-') && withoutRedis(ours) === theirs.toLowerCase(),
   },
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'SORT of a small sorted set makes a skiplist of it there; here reading changes nothing',
+    why: 'SORT converts a small sorted set to a skiplist in Redis; in Holdfast, reads change nothing',
     applies: (line: Line, ours: string, theirs: string) =>
       isEncoding(line) && /listpack/.test(ours) && /skiplist/.test(theirs),
   })),
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'SORT there takes the range error of an earlier command in the same turn for its own',
+    why: 'SORT in Redis may report the range error of an earlier command in the same iteration',
     applies: (line: Line, ours: string, theirs: string) =>
       /^sort(_ro)?$/i.test(line[0]) &&
       ours.startsWith('*') &&
@@ -76,7 +76,7 @@ const DIFFERENCES: readonly Difference[] = [
   })),
   {
     oracle: 'redis-server',
-    why: '7.2 refuses the one rank whose opposite is no 64-bit integer',
+    why: '7.2 refuses the one rank whose negation does not fit in 64 bits',
     applies: (line, ours) =>
       /^lpos$/i.test(line[0]) &&
       line.includes('-9223372036854775808') &&
@@ -84,7 +84,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'redis-server',
-    why: '7.2 names command and id when there are not as many ids as streams',
+    why: '7.2 names the command and the special ID if the numbers of IDs and streams differ',
     applies: (line, ours, theirs) =>
       /^xread/i.test(line[0]) &&
       ours.startsWith('-ERR Unbalanced') &&
@@ -92,7 +92,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'redis-server',
-    why: '7.2 makes a consumer that gets nothing, too, and knows when one last got something',
+    why: '7.2 creates a consumer even if it reads nothing, and records its last successful read',
     applies: (line, ours, theirs) => {
       const name = `${line[0]} ${line[1]}`.toLowerCase();
       if (name === 'xgroup createconsumer') return ours === ':0\r\n' && theirs === ':1\r\n';
@@ -104,7 +104,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'valkey-server',
-    why: '8.0 reads cursors by string2ull, up to 7.2 strtoul did: spaces, signs, nothing at all',
+    why: '8.0 parses cursors with string2ull; 7.2 uses strtoul, which accepts spaces, signs and empty input',
     applies: (line, ours, theirs) => {
       const cursor = /^scan$/i.test(line[0]) ? line[1] : line[2];
       const [our, their] = [ours, theirs].map((reply) => reply.startsWith('-ERR invalid cursor'));
@@ -113,7 +113,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'valkey-server',
-    why: '8.0 lets SORT look up keys of the same slot, and says so when it does not',
+    why: '8.0 lets SORT look up keys in the same slot, and words its refusal differently',
     applies: (line, ours, theirs) =>
       /^sort(_ro)?$/i.test(line[0]) &&
       /^-ERR (BY|GET) option of SORT denied/.test(ours) &&
@@ -121,7 +121,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'valkey-server',
-    why: '8.0 refuses a TYPE that is none; up to 7.2 no key is of it',
+    why: '8.0 refuses an unknown TYPE; in 7.2 it matches no key',
     applies: (line, ours, theirs) =>
       /^scan$/i.test(line[0]) &&
       /^(\*|-ERR syntax error)/.test(ours) &&
@@ -135,7 +135,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'valkey-server',
-    why: '8.0 takes + for the last entry in XREAD, and says why XREADGROUP does not',
+    why: '8.0 accepts + for the last entry in XREAD, and has a specific error for it in XREADGROUP',
     applies: (line, ours) =>
       /^xread(group)?$/i.test(line[0]) &&
       line.includes('+') &&
@@ -143,13 +143,13 @@ const DIFFERENCES: readonly Difference[] = [
   },
   {
     oracle: 'valkey-server',
-    why: '8.0 goes back from the start of a skiplist by a negative offset; up to 7.2 nothing is found',
+    why: '8.0 moves backward in a skiplist for a negative offset; 7.2 returns nothing',
     applies: (line, ours) =>
       /^z(rev)?range/i.test(line[0]) && /limit,-\d/i.test(line.join(',')) && ours.startsWith('*0'),
   },
   {
     oracle: 'redis-server',
-    why: '7.2 reads the range of BITCOUNT and BITPOS before it looks for the key',
+    why: '7.2 parses the range of BITCOUNT and BITPOS before it looks up the key',
     applies: (line, ours) => /^bit(count|pos)$/i.test(line[0]) && /^-ERR (value|synt)/.test(ours),
   },
   {
@@ -160,13 +160,13 @@ const DIFFERENCES: readonly Difference[] = [
   },
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'SETBIT, BITFIELD and PFCOUNT copy a string there though they change nothing; here it stays',
+    why: 'SETBIT, BITFIELD and PFCOUNT change the encoding in Redis even if the value is unchanged',
     applies: (line: Line, ours: string, theirs: string) =>
       isEncoding(line) && /embstr|int/.test(ours) && /raw/.test(theirs),
   })),
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'with COUNT the order of equal distances is by chance there; here it is that of the scores',
+    why: 'with COUNT, Redis orders equal distances arbitrarily; Holdfast orders them by score',
     applies: (line: Line, ours: string, theirs: string) =>
       /^geo(radius|search)/i.test(line[0]) &&
       /,count,/i.test(line.join(',')) &&
@@ -174,14 +174,14 @@ const DIFFERENCES: readonly Difference[] = [
   })),
   ...ORACLE_NAMES.map((oracle) => ({
     oracle,
-    why: 'so it is with who is within COUNT: in seed 6123 this asks for one of twelve members at one place',
+    why: 'COUNT also picks arbitrarily among ties: in seed 6123, twelve members have the same position',
     applies: (line: Line) =>
       line.join(' ') ===
       'GEORADIUS_RO {t}f -122.00194708448835 36.99603220554534 66848.68084266782 mi asc COUNT 1',
   })),
 ];
 
-/** Is it known, and why, that the oracle's reply is another than ours? */
+/** Returns whether the difference between Holdfast's reply and the reference server's is listed above. */
 export function isKnownDifference(
   oracle: OracleName,
   line: Line,

@@ -3,7 +3,7 @@ import type { Prng } from '#base/prng.ts';
 
 export type Line = readonly string[];
 
-/** All keys of a sequence are in one slot, so that no order of commands crosses slots. */
+/** All keys share one hash slot, so that no generated command causes a cross-slot error. */
 export const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `{t}${name}`);
 
 const INTEGERS = [
@@ -50,7 +50,7 @@ const FLOATS = [
   '1e5000',
 ];
 
-/** Draws from lists with a seeded generator. */
+/** Generates random command arguments from a seeded generator. */
 export class Draw {
   #step = 0;
   readonly random: Prng;
@@ -90,15 +90,15 @@ export class Draw {
   }
 
   /**
-   * Relative times are never drawn twice: two equal ones, a moment apart, would compare (GT, LT) by the
-   * milliseconds that each server happened to take.
+   * Returns a different step on each call, so that relative times do not repeat. If two equal times were set a moment
+   * apart, the result of GT and LT would depend on each server's timing.
    */
   #nextStep(): number {
     this.#step = (this.#step + 7) % 10_007;
     return this.#step;
   }
 
-  /** A relative time in seconds: far enough apart from all others to compare the same everywhere. */
+  /** Returns a relative time in seconds, far enough from all others that every server orders them the same way. */
   seconds(): string {
     if (this.random.chance(0.15)) return this.integer();
     return String(1000 + 700 * this.#nextStep());
@@ -119,7 +119,7 @@ export class Draw {
     return String(this.nowMs + 20_350_000 + 700_000 * this.random.below(5));
   }
 
-  /** The keys of a command that takes them by number (LMPOP, SINTERCARD): the count, now and then wrong, and keys. */
+  /** Returns a key count, occasionally a wrong one, followed by the keys, as LMPOP and SINTERCARD expect. */
   numberedKeys(most: number): string[] {
     const keys = this.times(most, () => [this.key()]);
     const wrong = this.random.chance(0.05);
@@ -129,7 +129,7 @@ export class Draw {
     ];
   }
 
-  /** Each of `words` with some chance, in any case. */
+  /** Returns each of `words` with probability `chance`, randomly unchanged or in lower case. */
   some(words: readonly string[], chance = 0.3): string[] {
     const taken = words.filter(() => this.random.chance(chance));
     return taken.map((word) => (this.random.chance(0.5) ? word : word.toLowerCase()));

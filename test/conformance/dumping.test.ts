@@ -1,4 +1,7 @@
-/** DUMP and RESTORE between real servers and ours: what one gives the other takes, whatever its age. */
+/**
+ * Checks that DUMP payloads can be restored in both directions between Holdfast and real servers, and that payloads of
+ * older RDB versions are read the same way.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
@@ -14,7 +17,7 @@ import { bulkContent } from './reply-parser.ts';
 import { RedisConnection, type RedisServer, request, startRedis } from './redis-server.ts';
 
 const servers = new Map<OracleName, RedisServer>();
-/** Of the payloads that an oracle takes. */
+/** The newest RDB version that each reference server accepts. */
 const VERSIONS: Readonly<Record<OracleName, number>> = { 'redis-server': 10, 'valkey-server': 11 };
 
 beforeAll(async () => {
@@ -31,14 +34,14 @@ async function connect(oracle: OracleName): Promise<RedisConnection> {
   return connection;
 }
 
-/** What shows all that a key holds; its type and encoding too. */
+/** Returns commands that read a key's type, encoding and full content. */
 function linesOn(key: string): Line[] {
   return Object.values(FAMILIES)
     .flatMap(({ dump }) => dump(key))
     .filter((line) => line.includes(key) && line[0] !== 'PEXPIRETIME');
 }
 
-/** What both have at the key is the same. */
+/** Checks that the key has the same content on both servers. */
 async function expectSame(
   oracle: OracleName,
   redis: RedisConnection,
@@ -55,7 +58,9 @@ async function expectSame(
 }
 
 for (const oracle of ORACLES) {
-  test(`values of every type go to ${oracle} and come back`, { timeout: 60_000 }, async () => {
+  test(`values of every type survive DUMP and RESTORE to ${oracle} and back`, {
+    timeout: 60_000,
+  }, async () => {
     const redis = await connect(oracle);
     const other = new Engine();
     const seen = new Set<string>();
@@ -74,7 +79,8 @@ for (const oracle of ORACLES) {
         expect(await redis.call('RESTORE', key, '0', payload, 'REPLACE'), `seed ${seed}`).toBe(
           '+OK\r\n',
         );
-        // that a string was changed in place is not in it
+        // Restore on Holdfast too, because the payload does not record that a string was modified in place, which
+        // affects its encoding.
         expect(engine.call('RESTORE', key, '0', fromLatin1(payload), 'REPLACE')).toBe('+OK\r\n');
         await expectSame(oracle, redis, engine, key);
         const back = bulkContent(await redis.call('DUMP', key)) ?? '';
@@ -86,7 +92,9 @@ for (const oracle of ORACLES) {
     redis.close();
   });
 
-  test(`payloads of every age mean the same to ${oracle}`, { timeout: 60_000 }, async () => {
+  test(`payloads of every RDB version restore to the same value as on ${oracle}`, {
+    timeout: 60_000,
+  }, async () => {
     const redis = await connect(oracle);
     const engine = new Engine();
     for (let seed = 1; seed <= 8; seed++) {
@@ -96,7 +104,8 @@ for (const oracle of ORACLES) {
         const theirs = await redis.call('RESTORE', key, '0', latin1(payload));
         expect([key, theirs]).toEqual([key, '+OK\r\n']);
         expect([key, engine.call('RESTORE', key, '0', payload)]).toEqual([key, theirs]);
-        // a Redis keeps such a form as it is, however long the elements are that it was given
+        // Skip the encoding, because Redis keeps a compact encoding from the payload even if its elements are too long
+        // for it.
         const lines = linesOn(key).filter(([name]) => name !== 'OBJECT');
         await expectSame(oracle, redis, engine, key, lines);
       }

@@ -1,4 +1,4 @@
-/** Libraries of functions, and calls of them, on real servers and on a session here, reply by reply. */
+/** Sends the same FUNCTION and FCALL commands to real servers and to a Holdfast session, and compares each reply. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
@@ -32,7 +32,7 @@ function send(client: TestClient, line: Line): string {
   return client.send(...line.map((word) => fromLatin1(word)));
 }
 
-/** Redis lists libraries, and the functions of each, in no order. */
+/** Sorts a reply recursively, because Redis lists libraries and their functions in no particular order. */
 function inOrder(value: ReplyValue): ReplyValue {
   return Array.isArray(value) ? value.map((part) => JSON.stringify(inOrder(part))).sort() : value;
 }
@@ -45,7 +45,9 @@ function shown(line: Line, reply: string): ReplyValue {
 const ROUNDS = Number(process.env.CONFORMANCE_ROUNDS ?? 3);
 
 for (const oracle of ORACLES) {
-  test(`functions like ${oracle}`, { timeout: ROUNDS * 20_000 }, async () => {
+  test(`random function commands get the same replies as on ${oracle}`, {
+    timeout: ROUNDS * 20_000,
+  }, async () => {
     for (let seed = 1; seed <= ROUNDS * 4; seed++) {
       const redis = await connect(oracle);
       const client = new TestHost().connect();
@@ -57,7 +59,7 @@ for (const oracle of ORACLES) {
       const theirs = await redis.pipeline(lines);
       for (const [i, line] of lines.entries()) {
         const ours = send(client, line);
-        // here everything is a cluster
+        // The session runs in cluster mode, so it refuses `no-cluster` functions.
         if (ours.includes("'no-cluster' flag is set")) continue;
         if (isKnownDifference(oracle, line, ours, theirs[i])) continue;
         const at = { seed, before: lines.slice(Math.max(0, i - 2), i), line };
@@ -70,7 +72,7 @@ for (const oracle of ORACLES) {
     }
   });
 
-  test(`libraries go to ${oracle} and come back`, async () => {
+  test(`libraries survive FUNCTION DUMP and RESTORE to ${oracle} and back`, async () => {
     const redis = await connect(oracle);
     const [first, second] = [new TestHost().connect(), new TestHost().connect()];
     for (let i = 0; i < 20; i++) {

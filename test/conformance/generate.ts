@@ -1,4 +1,4 @@
-/** Random command lines over all families; now and then malformed. */
+/** Generates random commands, occasionally malformed, from all command families for the conformance tests. */
 import type { Draw, Line } from './draw.ts';
 import type { Family } from './families/family.ts';
 import { bits } from './families/bits.ts';
@@ -30,7 +30,10 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
 const families = Object.values(FAMILIES);
 const rare = new Set(families.flatMap((family) => family.rare ?? []));
 
-/** The next line of a sequence that is mostly about one family, so that its keys live for a while. */
+/**
+ * Generates the next command of a sequence. Most commands come from `focus`, so that keys of that type survive for a
+ * while.
+ */
 export function drawLine(draw: Draw, focus: Family): Line {
   const chance = draw.random.below(100);
   if (chance < 5) return ['OBJECT', 'ENCODING', draw.key()];

@@ -1,6 +1,6 @@
 /**
- * What commands tell of keys (`notify-keyspace-events`): the same generated commands on real servers and on our engine
- * raise the same events on the same keys, in the same order.
+ * Compares keyspace notifications (`notify-keyspace-events`) with real servers. The same generated commands must raise
+ * the same events on the same keys, in the same order.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
@@ -16,7 +16,7 @@ import { SideBySide } from './side-by-side.ts';
 import { bulkContent, parseReply } from './reply-parser.ts';
 
 const servers = new Map<OracleName, RedisServer>();
-/** The end of what a command tells. */
+/** The channel of a marker message that separates the events of one command from those of the next. */
 const MARK = 'told';
 
 beforeAll(async () => {
@@ -33,7 +33,7 @@ async function connect(oracle: OracleName): Promise<RedisConnection> {
   return await RedisConnection.open(server.port);
 }
 
-/** Hears each event of an oracle as its name and key. */
+/** Subscribes to a reference server's events and records each as its name and key. */
 class Listener {
   readonly #messages: string[][] = [];
 
@@ -52,7 +52,7 @@ class Listener {
     );
   }
 
-  /** What was heard before each of `count` marks. */
+  /** Waits for `count` markers and returns the events before each one. */
   async take(count: number): Promise<string[][]> {
     while (this.#messages.filter(([, , channel]) => channel === MARK).length < count) {
       await new Promise((resolve) => setTimeout(resolve, 1));
@@ -66,19 +66,19 @@ class Listener {
   }
 }
 
-/** Does Redis 7.2 what we do, and the oracle something else? */
+/** Returns whether the reference server is known to differ from Redis 7.2 for this command. */
 function isKnown(oracle: OracleName, line: Line): boolean {
-  // 7.0 refuses the argument
+  // Redis 7.0 refuses the extra argument.
   if (oracle === 'redis-server') return /^z(rev)?rank$/i.test(line[0]) && line.length > 3;
-  // 8.0 makes no key whose time is past
+  // Valkey 8.0 does not create a key whose expiry time is in the past.
   if (/^set$/i.test(line[0])) return /,(px|ex)/i.test(String(line));
-  // 8.0 refuses cursors that are no number
+  // Valkey 8.0 refuses non-numeric cursors.
   return /^[hsz]scan$/i.test(line[0]) && !/^\d+$/.test(line[2]);
 }
 
 /**
- * What is compared: Valkey 8.0 has fewer keys that are past their time; Redis 7.0 makes consumers only when they get
- * something; which key is looked up before an error is found is nobody's business.
+ * Returns the comparable events. Valkey 8.0 creates fewer already expired keys, Redis 7.0 creates a consumer only when
+ * it reads an entry, and the key lookups before an error are unspecified.
  */
 function compared(oracle: OracleName, events: readonly string[], failed: boolean): string {
   const left = events.filter((event) => {
@@ -124,7 +124,7 @@ async function compareEvents(oracle: OracleName, family: string, seed: number): 
     await redis.pipeline(lines.flatMap((line) => [line, ['PUBLISH', MARK, '']]));
     const theirs = await listener.take(lines.length);
     for (const [i, line] of lines.entries()) {
-      // what stands for SPOP tells of another command
+      // A replacement command, such as SREM for SPOP, raises a different first event.
       const [our, their] = [ours[i], theirs[i]].map((events) =>
         line === replayed[i] ? events.slice(1) : events,
       );
@@ -145,14 +145,14 @@ async function compareEvents(oracle: OracleName, family: string, seed: number): 
 
 for (const oracle of ORACLES) {
   for (const [at, family] of Object.keys(FAMILIES).entries()) {
-    test(`${family} like ${oracle}: the same events on the same keys, in the same order`, async () => {
+    test(`${family} commands raise the same events as on ${oracle}, in the same order`, async () => {
       for (let round = 1; round <= 1; round++)
         await compareEvents(oracle, family, at * 100 + round);
     });
   }
 }
 
-test('notify-keyspace-events is read and shown as Redis does', async () => {
+test('notify-keyspace-events is parsed and formatted as in Redis', async () => {
   const redis = await connect('redis-server');
   const random = new Prng(5);
   const texts = ['', 'KEA', 'g$lshzxetd', 'AKE', 'Km', 'Knm', 'xE', 'q', 'K E', 'AKEnm', 'a'];
@@ -172,7 +172,7 @@ test('notify-keyspace-events is read and shown as Redis does', async () => {
   redis.close();
 });
 
-test('events are messages on the channels of their key and of their name, to subscribers alone', async () => {
+test('events are published on the keyspace and keyevent channels, only to subscribers', async () => {
   const server = servers.get('redis-server');
   if (server === undefined) throw new Error('redis-server has not started');
   const pair = await SideBySide.open(server.port, 3);

@@ -1,6 +1,7 @@
 /**
- * The scripts that ways to run Lua were compared by answer as on a real server: the same bytes, in both protocols.
- * They lie beside the project, in ../shared, one a line; where they do not, this is skipped.
+ * Runs the Lua scripts that were used to evaluate Lua engines, and checks that their replies match a real server byte
+ * for byte in RESP2 and RESP3. The scripts are stored outside the repository in ../shared, one per line. The test is
+ * skipped if that file is missing.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,26 +12,27 @@ import { startReplicated } from './redis-server.ts';
 const FILE = join(import.meta.dirname, '../../../shared/prototypes/scripting/compare/cases.txt');
 const ARGUMENTS = ['2', 'k1', 'k2', 'a1', 'a\0\u00ff'];
 
-/** Scripts for which Redis 7.0 is not asked, and what they answer here. */
+/** Scripts that are not sent to Redis 7.0, and the reply that Holdfast must give. */
 const OURS_ALONE = [
-  // an error that is a table without `err` crashes it
+  // An error table without `err` crashes Redis 7.0.
   { script: /^error\((?:setmetatable\()?\{(?!err=)/, reply: /^-ERR unknown error script: / },
-  // it has no limit for the memory of scripts
+  // Redis has no memory limit for scripts.
   { script: /rep\('x', 1e9|1e9 do|while true do s =/, reply: /not enough memory/ },
-  // it refuses BLPOP in scripts; 7.2 takes it, and does not wait
+  // Redis 7.0 refuses BLPOP in scripts. Redis 7.2 runs it without blocking.
   { script: /'BLPOP'/, reply: /^(?:\$-1|_)\r\n$/ },
 ];
 
-/** Among the globals Redis has its handler of errors, which scripts have no use for. */
+/** Removes Redis's internal error handler from a list of globals. Scripts have no use for it. */
 function withoutHandler(reply: string): string {
   const shorter = reply.replace('$21\r\n__redis__err__handler\r\n', '');
   return shorter === reply ? reply : shorter.replace(/\d+/, (count) => String(Number(count) - 1));
 }
 
 test.skipIf(!existsSync(FILE)).each([2, 3] as const)(
-  'RESP%i: each script of ../shared answers as on Redis, or as is explained',
+  'RESP%i: each script in ../shared replies as on Redis, except for the listed differences',
   async (protocol) => {
-    // no cluster, as they use keys of any slot; a new one, as they change the settings of cjson
+    // Use a non-cluster server, because the scripts use keys in any slot, and a fresh one, because they change cjson's
+    // settings.
     const server = await startReplicated('redis-server', null);
     onTestFinished(() => server.stop());
     const { redis, run } = await openPlainPair(server, protocol);

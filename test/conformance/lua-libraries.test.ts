@@ -1,6 +1,6 @@
 /**
- * Libraries and their functions on our interpreter: what redis.register_function takes and says, and what both see of
- * Lua, as on a real server.
+ * Compares function libraries on Holdfast's Lua engine with a real server: the arguments and errors of
+ * redis.register_function, and the Lua environment that libraries and functions see.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
@@ -12,7 +12,7 @@ import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts
 
 const CALLBACK = 'function() return 1 end';
 
-/** What follows `redis.register_function`. */
+/** Argument lists for `redis.register_function`. */
 const REGISTRATIONS = [
   `('f', ${CALLBACK})`,
   `('f', ${CALLBACK}) redis.register_function('f', ${CALLBACK})`,
@@ -39,7 +39,7 @@ const REGISTRATIONS = [
   "('f', redis.register_function)",
 ];
 
-/** Libraries that do other things. */
+/** Library sources that test the environment at load time. */
 const LIBRARIES = [
   "redis.call('PING')",
   'redis.setresp(3)',
@@ -58,7 +58,7 @@ const LIBRARIES = [
   "local n = 0 redis.register_function('f', function() n = n + 1 return n end)",
 ];
 
-/** Bodies of functions. */
+/** Function bodies that test the environment at call time. */
 const BODIES = [
   'return {keys, args, #keys}',
   "return redis.call('PING')",
@@ -106,14 +106,14 @@ afterAll(async () => {
   await server.stop();
 });
 
-test('libraries are taken and refused, and their functions run, as on a real server', async () => {
+test('libraries are accepted or refused, and their functions run, as on a real server', async () => {
   const redis = await RedisConnection.open(server.port);
   const lua = new LuaEngine(program, HOST, { limitBytes: 2 ** 24, version: '7.0.15' });
   const reply = (): string => latin1(lua.bytes, lua.replyStart, lua.replyEnd);
   const ours = (text: string): string => {
     if (!lua.load(fromLatin1(`\n${text}`))) return reply();
     const [first] = lua.registered;
-    // what FUNCTION LOAD says of it
+    // FUNCTION LOAD produces this error, not the engine.
     if (first === undefined) return '-ERR No functions registered\r\n';
     lua.run(first.handle, Arguments.of('k', 'a'), 0, 1, 2);
     return reply();

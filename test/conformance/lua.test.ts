@@ -1,4 +1,4 @@
-/** Scripts (`lua.txt`) and libraries answer as on a real server: the same bytes, in both protocols. */
+/** Checks that the Lua scripts in `lua.txt` reply exactly as on a real server, in RESP2 and RESP3. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -26,7 +26,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** Sends each request to both sides, after what makes them alike; both answer with bytes, one a character. */
+/** Starts both servers empty and with the same protocol, sends each request to both, and compares the raw replies. */
 async function compare(protocol: 2 | 3, requests: readonly (readonly string[])[]): Promise<void> {
   const redis = await RedisConnection.open(server.port);
   const ours = new TestClient(new TestHost(), 1);

@@ -1,4 +1,7 @@
-/** The program of docs/FROM-REDIS.md, as it stands there, between a real redis-server and a cluster of ours. */
+/**
+ * Runs the manual's program for migrating from Redis, unchanged, to copy keys from a real redis-server to a Holdfast
+ * cluster.
+ */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +21,7 @@ kind: MemoryCluster
 metadata: {name: shop}
 spec: {}
 `;
-/** More than one part of a collection. */
+/** The number of elements in each collection, large enough that it spans several parts. */
 const MANY = 2500;
 
 let folder: string;

@@ -1,4 +1,4 @@
-/** MONITOR: the same commands are shown by real servers and here, in the same order and words. */
+/** Checks that MONITOR shows the same commands as on real servers, in the same order and format. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { ORACLES } from './oracles.ts';
@@ -6,7 +6,7 @@ import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts
 
 const END = 'the end';
 
-/** Lines of one connection; `a b` in quotes is one word. */
+/** The commands that one connection sends. Double quotes group words into one argument. */
 const COMMANDS =
   `MULTI | SET k "a b" | get k | EXEC | AUTH u secret | AUTH secret | HELLO 2 AUTH default secret SETNAME x
   CLIENT SETNAME y | CLIENT LIST | CONFIG GET port | ACL SETUSER x >secret | ACL WHOAMI | nosuch x | GET | LPUSH k x
@@ -18,12 +18,12 @@ const COMMANDS =
     .split(/[|\n]/)
     .map((line) => [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word));
 
-/** What a line says beyond when and who. */
+/** Removes the timestamp and client address from a MONITOR line. */
 function withoutSender(line: string): string {
   return line.replace(/^\+\d{10}\.\d{6} \[0 (?:(lua)|[^ ]+:\d+)\] /, '$1');
 }
 
-describe.each(ORACLES)('like %s', (name) => {
+describe.each(ORACLES)('compared with %s', (name) => {
   let server: RedisServer;
   beforeAll(async () => {
     server = await startRedis(name);
@@ -67,18 +67,18 @@ describe.each(ORACLES)('like %s', (name) => {
       .map(withoutSender);
   }
 
-  test('what ran, in the order in which it ran, without secrets', async () => {
+  test('commands are shown in execution order, with secrets redacted', async () => {
     expect(shownHere(COMMANDS)).toEqual(await shownByServer(COMMANDS));
   });
 
-  test('every byte within quotes', async () => {
+  test('every byte value is quoted the same way', async () => {
     const bytes = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
     const lines = [['ECHO', bytes.join('')], ['ECHO', ...bytes].slice(0, 2), ['PING', END]];
     expect(shownHere(lines)).toEqual(await shownByServer(lines));
   });
 });
 
-/** Lets the time of a command that waits be over. */
+/** Advances the clock so that a blocked command times out. */
 function pass(host: TestHost, { session }: TestClient): void {
   if (!session.blocked) return;
   host.nowMs += 1000;
@@ -86,7 +86,7 @@ function pass(host: TestHost, { session }: TestClient): void {
   session.resume();
 }
 
-test('a monitor is shown a command when its reply leaves, and may not use keys itself', () => {
+test('a monitor sees a command when its reply is sent, and cannot access keys itself', () => {
   const host = new TestHost();
   host.durable = true;
   const [monitor, client] = [host.connect(), host.connect()];

@@ -1,5 +1,6 @@
 /**
- * What monitoring reads, CLIENT LIST, INFO and LATENCY, of a real node and of a redis-server in the same situations.
+ * Compares the commands that monitoring tools use (CLIENT LIST, INFO, SLOWLOG, LATENCY and others) between a real
+ * Holdfast node and redis-server in the same situations.
  */
 import { connect, type Socket } from 'node:net';
 import { once } from 'node:events';
@@ -18,7 +19,7 @@ spec: {numReplicasPerShard: 0, aclName: open-access, tlsEnabled: false}
 const cluster = clusterForTests(MANIFEST, { enableTestCommands: 'yes' });
 let server: RedisServer;
 
-/** The port of each side. */
+/** Returns the port of each server. */
 const ports = (): Readonly<Record<string, number>> => ({
   ours: cluster.endpoints[0].port,
   theirs: server.port,
@@ -32,7 +33,7 @@ afterAll(async () => {
   await server?.stop();
 });
 
-/** `name=value` or `name:value` of each word or line. */
+/** Parses `name=value` words or `name:value` lines into a map. */
 function fieldsOf(text: string, separator: RegExp, sign: string): Map<string, string> {
   const words = text.split(separator).filter((word) => word.includes(sign));
   return new Map(words.map((word) => [word.split(sign)[0], word.slice(word.indexOf(sign) + 1)]));
@@ -42,13 +43,16 @@ async function infoOf(redis: RedisConnection, ...sections: string[]): Promise<Ma
   return fieldsOf(await redis.call('INFO', ...sections), /\r\n/, ':');
 }
 
-/** Fields of CLIENT LIST that say the same in both. The sizes of buffers are each server's own. */
+/** The CLIENT LIST fields that must match. Buffer capacities are specific to each server. */
 const SAME =
   'name flags db sub psub ssub multi qbuf argv-mem obl oll omem events cmd user redir resp'.split(
     ' ',
   );
 
-/** What a third connection sees of one that has sent these bytes, once `until` is in its line. */
+/**
+ * Sends `sent` on one connection and returns its CLIENT LIST fields, read from another connection once they include
+ * `until`.
+ */
 async function seen(port: number, sent: string, until: string): Promise<Map<string, string>> {
   const watcher = await RedisConnection.open(port);
   const socket: Socket = connect(port, '127.0.0.1');
@@ -59,7 +63,7 @@ async function seen(port: number, sent: string, until: string): Promise<Map<stri
   socket.write(sent, 'latin1');
   const deadline = performance.now() + 20_000;
   let line = '';
-  // its replies have left, too
+  // Also wait until the connection's replies have been sent.
   while (!(line.includes(until) && line.includes(' obl=0 ')) && performance.now() < deadline) {
     const lines = (await watcher.call('CLIENT', 'LIST')).split('\n');
     line = lines.find((one) => one.includes(` addr=127.0.0.1:${address.port} `)) ?? '';
@@ -104,7 +108,7 @@ test('CLIENT LIST shows a connection as redis-server does, whatever it is doing'
   }
 });
 
-test('CLIENT INFO shows the request that asks', async () => {
+test('CLIENT INFO includes its own request in the buffer sizes', async () => {
   for (const port of Object.values(ports())) {
     const redis = await RedisConnection.open(port);
     const fields = fieldsOf(await redis.call('CLIENT', 'INFO'), / /, '=');
@@ -113,7 +117,7 @@ test('CLIENT INFO shows the request that asks', async () => {
   }
 });
 
-/** What frees memory: of `large`, a set of 100 000 members, and of `long`, a string of 5 MB. */
+/** Commands that free the memory of `large`, a set of 100,000 members, or `long`, a string of 5 MB. */
 const DELETIONS: Readonly<Record<string, readonly string[]>> = {
   'a large set is deleted': ['DEL', 'large'],
   'a large set is replaced': ['SET', 'large', 'small'],
@@ -123,7 +127,7 @@ const DELETIONS: Readonly<Record<string, readonly string[]>> = {
   'everything is deleted': ['FLUSHALL'],
 };
 
-test('at maxmemory writes are taken again as soon as something was deleted', async () => {
+test('at maxmemory, writes are accepted again as soon as a deletion frees memory', async () => {
   for (const [side, port] of Object.entries(ports())) {
     const redis = await RedisConnection.open(port);
     for (const [what, deletion] of Object.entries(DELETIONS)) {
@@ -138,7 +142,7 @@ test('at maxmemory writes are taken again as soon as something was deleted', asy
       const limit = ['CONFIG', 'SET', 'maxmemory', String(used - 200_000)];
       await redis.call(...limit);
       const refused = await redis.call('SET', 'kept', 'v');
-      // in one go: nothing of this is committed when the last of it runs
+      // Use one pipeline, so that the deletion is still uncommitted when the last write runs.
       const writes = await redis.pipeline([
         ['CONFIG', 'SET', 'maxmemory', '0'],
         deletion,
@@ -160,7 +164,7 @@ test('at maxmemory writes are taken again as soon as something was deleted', asy
   }
 }, 120_000);
 
-test('CLIENT PAUSE holds back writes, or everything, until its time is over', async () => {
+test('CLIENT PAUSE delays writes, or all commands, until the pause ends', async () => {
   for (const port of Object.values(ports())) {
     const [admin, client] = [await RedisConnection.open(port), await RedisConnection.open(port)];
     expect(await admin.call('CLIENT', 'PAUSE', '1', 'SOME')).toMatch(/must be WRITE or ALL/);
@@ -181,7 +185,7 @@ test('CLIENT PAUSE holds back writes, or everything, until its time is over', as
   }
 });
 
-/** What SLOWLOG GET shows: arguments and name of the client of each command, oldest first. */
+/** Returns the arguments and client name of each SLOWLOG entry, oldest first. */
 async function slowCommands(redis: RedisConnection): Promise<unknown[]> {
   const entries = readPlain(await redis.call('SLOWLOG', 'GET', '-1'));
   if (!Array.isArray(entries)) throw new Error(JSON.stringify(entries));
@@ -190,7 +194,7 @@ async function slowCommands(redis: RedisConnection): Promise<unknown[]> {
     .reverse();
 }
 
-test('SLOWLOG keeps of each command what redis-server keeps', async () => {
+test('SLOWLOG records the same data for each command as redis-server', async () => {
   const seen: unknown[] = [];
   for (const port of Object.values(ports())) {
     const redis = await RedisConnection.open(port);
@@ -238,7 +242,7 @@ test('SLOWLOG keeps of each command what redis-server keeps', async () => {
   expect(seen[0]).toEqual(seen[1]);
 });
 
-test('LATENCY notes what took longer than its threshold, the worst of each second', async () => {
+test('LATENCY records events above its threshold, keeping the worst of each second', async () => {
   for (const port of Object.values(ports())) {
     const redis = await RedisConnection.open(port);
     await redis.call('CONFIG', 'SET', 'latency-monitor-threshold', '200');
@@ -263,7 +267,7 @@ test('LATENCY notes what took longer than its threshold, the worst of each secon
   }
 });
 
-test('a client that is idle, or leaves too much unread, is closed as by redis-server', async () => {
+test('a client that is idle or exceeds its output buffer limit is closed, as on redis-server', async () => {
   for (const port of Object.values(ports())) {
     const [admin, idle, waiting] = [
       await RedisConnection.open(port),
@@ -291,7 +295,7 @@ test('a client that is idle, or leaves too much unread, is closed as by redis-se
   }
 });
 
-test('ROLE, LASTSAVE and ACL GENPASS answer in the form of redis-server', async () => {
+test('ROLE, LASTSAVE and ACL GENPASS reply in the same format as redis-server', async () => {
   for (const port of Object.values(ports())) {
     const redis = await RedisConnection.open(port);
     expect(await redis.call('ROLE')).toMatch(/^\*3\r\n\$6\r\nmaster\r\n:\d+\r\n\*0\r\n$/);
@@ -303,7 +307,10 @@ test('ROLE, LASTSAVE and ACL GENPASS answer in the form of redis-server', async 
   }
 });
 
-/** Fields of Redis 7.0 that say nothing here: parts of it that do not exist, or memory that is not counted apart. */
+/**
+ * INFO fields of Redis 7.0 that do not apply to Holdfast: features that it lacks, or memory that it does not count
+ * separately.
+ */
 const LEFT_OUT = new RegExp(
   [
     '^(atomicvar_api|gcc_version|allocator_rss_|rss_overhead_|lazyfree|number_of_|repl_backlog_size$)',
@@ -316,7 +323,7 @@ const LEFT_OUT = new RegExp(
   ].join('|'),
 );
 
-test('INFO has every field of redis-server that says something here', async () => {
+test('INFO has every field of redis-server that applies to Holdfast', async () => {
   const { ours, theirs } = ports();
   const [us, them] = [await RedisConnection.open(ours), await RedisConnection.open(theirs)];
   const own = await infoOf(us, 'everything');
@@ -328,7 +335,7 @@ test('INFO has every field of redis-server that says something here', async () =
   them.close();
 });
 
-test('INFO counts what was done, and CONFIG RESETSTAT begins anew', async () => {
+test('INFO reports command statistics, and CONFIG RESETSTAT clears them', async () => {
   for (const port of Object.values(ports())) {
     const redis = await RedisConnection.open(port);
     await redis.call('CONFIG', 'RESETSTAT');

@@ -1,4 +1,4 @@
-/** Which of the servers on somebody's machine is asked. */
+/** Tests how the conformance tests choose their reference servers among the Redis and Valkey binaries on PATH. */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -15,7 +15,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** A server by its version alone, in a folder of its own. */
+/** Creates a fake server executable that only prints its version, and returns its path. */
 function plant(place: string, name: string, version: string): string {
   const program = join(folder, place, name);
   mkdirSync(join(folder, place), { recursive: true });
@@ -27,14 +27,14 @@ function plant(place: string, name: string, version: string): string {
 const path = (...places: string[]): string =>
   places.map((place) => join(folder, place)).join(delimiter);
 
-test('a server of a version that is not known is passed over, however early on PATH it stands', () => {
+test('a server of an unsupported version is skipped, even if it is first on PATH', () => {
   plant('new', 'valkey-server', 'Valkey server v=9.1.2');
   expect(findOracle('valkey-server', path('new'))).toBeNull();
   const known = plant('known', 'valkey-server', 'Valkey server v=8.0.1');
   expect(findOracle('valkey-server', path('none', 'new', 'known'))).toBe(known);
 });
 
-test('a redis-server that is a Valkey, or another Redis, is passed over', () => {
+test('a redis-server that is really Valkey, or another Redis version, is skipped', () => {
   const valkey = plant('valkey', 'valkey-server', 'Valkey server v=8.0.1');
   symlinkSync(valkey, join(folder, 'valkey/redis-server'));
   plant('old', 'redis-server', 'Redis server v=6.0.16');

@@ -1,4 +1,7 @@
-/** Random patterns against random texts: what the real servers say matches, and only that, matches here. */
+/**
+ * Matches random glob patterns against random strings, and checks that Holdfast finds exactly the matches that real
+ * servers find.
+ */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
@@ -22,7 +25,7 @@ test.each(ORACLES)(`patterns match as in %s (seed ${SEED})`, async (oracle) => {
       new Set(['', ...Array.from({ length: TEXTS }, () => word(random, LETTERS))]),
     );
     await connection.pipeline(texts.map(({ text }) => ['SET', text, '']));
-    // a lonely star is not looked at as a pattern
+    // KEYS treats a single `*` as a special case and skips pattern matching.
     const patterns = Array.from({ length: PATTERNS }, () => word(random, LETTERS)).filter(
       (pattern) => pattern !== '*',
     );
@@ -50,7 +53,7 @@ function word(random: Prng, letters: string): string {
   return out;
 }
 
-/** A pattern that may match the name if its case is ignored. */
+/** Returns a pattern that may match `name` case-insensitively. */
 function patternOf(random: Prng, name: string): string {
   let pattern = '';
   for (const letter of name.slice(0, random.below(name.length + 1))) {

@@ -1,14 +1,14 @@
-/** RESP3 replies as plain values, for comparing what has names and no order. */
+/** Parses RESP3 replies into JavaScript values, so that maps and sets can be compared regardless of order. */
 
-/** Of a set the members in order, marked as one; of a map an object. */
+/** A parsed reply. A map becomes an object, and a set becomes `{ set }` with its members sorted. */
 export type Plain = string | number | null | readonly Plain[] | { readonly [name: string]: Plain };
 
-/** The value of one whole reply. Errors and simple strings are their lines, with the byte before them. */
+/** Parses one complete reply. Errors and simple strings keep their leading type byte. */
 export function readPlain(reply: string): Plain {
   return new Reader(reply).next();
 }
 
-/** A string as it is, anything else as JSON. */
+/** Returns a string unchanged, and any other value as JSON. */
 export function textOf(value: Plain): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -1,9 +1,10 @@
 /**
- * Subscribers and publishers on several connections, the same on a real server and on sessions here: every connection
- * must get the same bytes, in RESP2 and RESP3.
+ * Runs the same Pub/Sub scenarios on a real server and on Holdfast sessions. Every connection must receive the same
+ * bytes, in RESP2 and RESP3.
  *
- * Redis 7.2 is between the two: as Valkey 8 it sends who publishes to himself the reply first, and as Redis 7.0 it
- * confirms that nothing was unsubscribed. So a line that begins with `R:` is for Redis alone, one with `V:` for Valkey.
+ * Holdfast implements Redis 7.2, which is between the two reference servers. Like Valkey 8, it sends the reply before
+ * the message if a client publishes to itself. Like Redis 7.0, it confirms an unsubscribe that removed nothing. So
+ * steps that start with `R:` run only against Redis, and those with `V:` only against Valkey.
  */
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { ORACLES } from './oracles.ts';
@@ -41,7 +42,7 @@ describe.each(ORACLES)('%s', (name) => {
       );
     });
 
-    test(`RESP${protocol}: what a subscribed connection may do`, async () => {
+    test(`RESP${protocol}: the commands that a subscribed connection may run`, async () => {
       await same(
         2,
         `${hello} | 0 PING | 0 SUBSCRIBE a | 0 PING | 0 PING x | 0 PING x y | 0 GET a | 0 GET | ${protocol === 3 ? 'V:' : ''}0 PUBLISH a x
@@ -51,7 +52,7 @@ describe.each(ORACLES)('%s', (name) => {
       );
     });
 
-    test(`RESP${protocol}: the publisher listens, too, and CLIENT REPLY silences no confirmation`, async () => {
+    test(`RESP${protocol}: a publisher receives its own messages, and CLIENT REPLY suppresses no confirmation`, async () => {
       await same(
         2,
         `${hello} | ${protocol === 3 ? '0 SUBSCRIBE a | V:0 PUBLISH a x | 0 MULTI | 0 PUBLISH a 1 | V:0 EXEC | R:0 DISCARD' : ''}
@@ -68,7 +69,7 @@ describe.each(ORACLES)('%s', (name) => {
     );
   });
 
-  test('PUBSUB tells who listens', async () => {
+  test('PUBSUB reports channels and subscriber counts', async () => {
     await same(
       3,
       `2 PUBSUB | 2 PUBSUB NOSUCH | 2 PUBSUB CHANNELS | 2 PUBSUB NUMSUB | 2 PUBSUB NUMPAT | 2 PUBSUB CHANNELS a b

@@ -1,6 +1,6 @@
 /**
- * RDB files of real servers: we read what they write, and they load what we write of that, with the same content, times
- * and functions.
+ * Round-trips RDB files: Holdfast loads a real server's file and exports it, and the server loads the export. Keys,
+ * expiry times and functions must be unchanged.
  */
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -18,7 +18,7 @@ redis.register_function('double', function(keys, args) return args[1] * 2 end)`;
 const SIZES = [1, 3, 127, 128, 129, 511, 512, 513, 4000];
 const LENGTHS = [0, 1, 20, 21, 63, 64, 65, 300, 16_383, 16_384, 16_385, 70_000];
 
-/** Commands that make keys of every type, with sizes at which servers change how they keep them. */
+/** Generates commands that create keys of every type, with sizes around the thresholds at which encodings change. */
 function* commands(random: Prng): Generator<string[]> {
   const text = (length: number): string => {
     const letters = random.chance(0.5) ? 'ab' : 'abcdefghijklmnop\x00\xff\r\n0123';
@@ -87,7 +87,10 @@ async function fill(connection: RedisConnection, random: Prng): Promise<void> {
   await ok('SELECT', '0');
 }
 
-/** All that a server says of each key in each database. */
+/**
+ * Returns the type, expiry, encoding and digest of each key in each database, plus the stream details and the
+ * functions.
+ */
 async function describe(connection: RedisConnection): Promise<Map<string, string>> {
   const all = new Map<string, string>();
   for (const database of ['0', '3', '15']) {
@@ -106,7 +109,7 @@ async function describe(connection: RedisConnection): Promise<Map<string, string
     });
   }
   await connection.call('SELECT', '0');
-  // when consumers were seen is not kept
+  // The consumers' seen and active times are not preserved.
   const stream = await connection.call('XINFO', 'STREAM', 'stream', 'FULL', 'COUNT', '0');
   all.set('stream', stream.replaceAll(/((?:seen|active)-time\r\n):-?\d+/g, '$1'));
   all.set('functions', await connection.call('FUNCTION', 'LIST', 'WITHCODE'));
@@ -140,7 +143,7 @@ async function fileNameOf(connection: RedisConnection): Promise<string> {
   return join(directory, 'dump.rdb');
 }
 
-/** A replica with what is in the file of a server. */
+/** Loads a server's RDB file into a replica keyspace. */
 async function load(file: string): Promise<{ driver: Driver; content: RdbContent }> {
   const driver = new Driver('replica');
   const { keyspace } = driver;
@@ -155,7 +158,9 @@ async function load(file: string): Promise<{ driver: Driver; content: RdbContent
   return { driver, content };
 }
 
-/** Our keys of database 0 are named as the server has kept them: Valkey 8 does so as Redis 7.2. */
+/**
+ * Checks that the keys of database 0 have the same encodings as on the server. Valkey 8 chooses them as Redis 7.2 does.
+ */
 function expectEncodings(driver: Driver, described: ReadonlyMap<string, string>): void {
   for (const [name, reply] of described) {
     if (!name.startsWith('0 ')) continue;
@@ -173,7 +178,7 @@ async function thereAndBack(oracle: OracleName, version: RdbVersion): Promise<vo
     expect(await connection.call('SAVE')).toBe('+OK\r\n');
     const name = await fileNameOf(connection);
     const { driver, content } = await load(name);
-    // beside the keys there is a line for the stream, and one for the functions
+    // Besides the keys, `before` has one entry for the stream details and one for the functions.
     expect([content.records, driver.keyspace.size]).toEqual([before.size - 2, before.size - 2]);
     if (oracle === 'valkey-server') expectEncodings(driver, before);
     expect(content.databases.map(({ number }) => number)).toEqual([0, 3, 15]);
@@ -190,7 +195,9 @@ async function thereAndBack(oracle: OracleName, version: RdbVersion): Promise<vo
 
 for (const oracle of ORACLES) {
   const version = oracle === 'redis-server' ? 10 : 11;
-  test(`${oracle} has again what went through us as RDB files`, { timeout: 120_000 }, () =>
-    thereAndBack(oracle, version),
+  test(
+    `the data of ${oracle} survives an RDB import into Holdfast and an export back`,
+    { timeout: 120_000 },
+    () => thereAndBack(oracle, version),
   );
 }

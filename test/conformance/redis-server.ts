@@ -1,4 +1,7 @@
-/** A real redis-server as oracle: cluster mode, all slots, a temporary directory, free loopback ports. */
+/**
+ * Starts real Redis and Valkey servers as references for the conformance tests, and provides a minimal client for them.
+ * Each server uses a temporary directory and free loopback ports.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
@@ -20,11 +23,12 @@ async function freePort(): Promise<number> {
   const address = server.address();
   server.close();
   await once(server, 'close');
-  if (address === null || typeof address === 'string') throw new Error('no port');
+  if (address === null || typeof address === 'string')
+    throw new Error('the probe socket has no TCP port');
   return address.port;
 }
 
-/** Starts a server and waits until it serves all slots. Throws when it does not within 30 s. */
+/** Starts a server in cluster mode and waits until it serves all slots. Throws if that takes more than 30 s. */
 export async function startRedis(name: OracleName = 'redis-server'): Promise<RedisServer> {
   const busPort = await freePort();
   const cluster = {
@@ -39,7 +43,7 @@ export async function startRedis(name: OracleName = 'redis-server'): Promise<Red
   });
 }
 
-/** Starts a replica of a server that is no cluster, with an append-only file, or such a server itself. */
+/** Starts a non-cluster server with an append-only file. It replicates `primary`, unless that is null. */
 export async function startReplicated(
   name: OracleName,
   primary: RedisServer | null,
@@ -52,7 +56,7 @@ export async function startReplicated(
   });
 }
 
-/** Starts a server with TLS, whose port `tlsPort` is, and these further options. */
+/** Starts a server with TLS on `tlsPort`, using the certificates in `directory` and the extra `options`. */
 export async function startWithTls(
   directory: string,
   options: Readonly<Record<string, string>>,
@@ -70,7 +74,7 @@ export async function startWithTls(
   return { ...server, tlsPort };
 }
 
-/** Starts a Sentinel that watches `primary` alone, by the name `shop`. */
+/** Starts a Sentinel that monitors only `primary`, under the name `shop`. */
 export async function startSentinel(name: OracleName, primary: RedisServer): Promise<RedisServer> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-sentinel-'));
   const file = join(directory, 'sentinel.conf');
@@ -87,8 +91,8 @@ export async function startSentinel(name: OracleName, primary: RedisServer): Pro
 }
 
 /**
- * @param prepare does what the server needs first and returns how to ask whether it is ready
- * @param first arguments before all options
+ * @param prepare initializes the server and returns its readiness check.
+ * @param first the arguments that must precede all options.
  */
 async function startServer(
   name: OracleName,
@@ -110,7 +114,7 @@ async function startServer(
   const list = Object.entries(options).flatMap(([key, value]) => [`--${key}`, String(value)]);
   const child = spawn(program, [...first, ...list], {
     stdio: 'ignore',
-    // SORT ALPHA compares by the locale
+    // SORT ALPHA depends on the locale.
     env: { ...process.env, LC_ALL: 'C' },
   });
   const exited = once(child, 'exit');
@@ -135,13 +139,13 @@ async function startServer(
   return { port, stop };
 }
 
-/** One connection; replies come back as their bytes, one a character. */
+/** A connection to a server. Replies are returned as raw Latin-1 strings, one character per byte. */
 export class RedisConnection {
   readonly #socket: Socket;
   readonly #parser = new ReplyParser();
-  /** The other side has closed it. */
+  /** Resolves when the connection is closed. */
   readonly ended: Promise<void>;
-  /** Takes what comes when nothing is asked: messages of a subscriber. */
+  /** Receives data that is not the reply to a request, such as Pub/Sub messages. */
   onPush: (reply: string) => void = () => {};
   #waiting: { resolve: (reply: string) => void; reject: (error: Error) => void }[] = [];
 
@@ -163,7 +167,7 @@ export class RedisConnection {
     });
   }
 
-  /** Connects, trying for 30 s: the server may still be starting. */
+  /** Connects, retrying for 30 s because the server may still be starting. */
   static async open(port: number): Promise<RedisConnection> {
     const deadline = performance.now() + 30_000;
     for (;;) {
@@ -179,7 +183,7 @@ export class RedisConnection {
     }
   }
 
-  /** Sends one command of words with one byte a character. */
+  /** Sends one command. Its arguments are Latin-1 strings, one character per byte. */
   call(...words: string[]): Promise<string> {
     return this.#send(request(words));
   }
@@ -196,7 +200,7 @@ export class RedisConnection {
     return Promise.all(replies);
   }
 
-  /** Sends `bytes`, one a character, as they are; waits for one reply. */
+  /** Sends the Latin-1 string `bytes` unchanged and waits for one reply. */
   raw(bytes: string): Promise<string> {
     return this.#send(bytes);
   }
@@ -213,7 +217,7 @@ export class RedisConnection {
   }
 }
 
-/** `words` as a RESP request, one byte a character. */
+/** Encodes `words` as a RESP request in a Latin-1 string. */
 export function request(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }

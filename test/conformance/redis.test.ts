@@ -1,6 +1,6 @@
 /**
- * The same generated commands on real servers and on our engine in this process, reply by reply. What may
- * differ is written down in `compare.ts` and `differences.ts`; nothing else does.
+ * Sends the same generated commands to real servers and to an in-process Holdfast engine, and compares each reply. Only
+ * the differences in `compare.ts` and `differences.ts` are allowed.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
@@ -24,7 +24,7 @@ afterAll(async () => {
   for (const server of servers.values()) await server.stop();
 });
 
-/** A connection to an oracle that holds no key. */
+/** Connects to a reference server and deletes all its keys. */
 async function connect(oracle: OracleName): Promise<RedisConnection> {
   const server = servers.get(oracle);
   if (server === undefined) throw new Error(`${oracle} has not started`);
@@ -37,12 +37,12 @@ interface Sequence {
   readonly oracle: OracleName;
   readonly seed: number;
   readonly protocol: 2 | 3;
-  /** The family that it is mostly about. */
+  /** The family that most of the commands come from. */
   readonly family: string;
   readonly lineCount: number;
 }
 
-/** Both sides of a sequence so far. */
+/** The Holdfast engine, its replica and the reference server on which a sequence runs. */
 interface Sides {
   readonly engine: Engine;
   readonly replica: Keyspace;
@@ -87,12 +87,12 @@ async function compareSequence(sequence: Sequence): Promise<void> {
   redis.close();
 }
 
-/** More of them are other commands. */
+/** The number of rounds. Each round uses other seeds, so more rounds cover more commands. */
 const ROUNDS = Number(process.env.CONFORMANCE_ROUNDS ?? 3);
 
 for (const oracle of ORACLES) {
   for (const [at, family] of Object.keys(FAMILIES).entries()) {
-    test(`${family} like ${oracle}: the same replies in RESP2 and RESP3, and a replica the same keys`, {
+    test(`${family} commands get the same replies as on ${oracle} in RESP2 and RESP3, and replicate exactly`, {
       timeout: ROUNDS * 20_000,
     }, async () => {
       for (let round = 1; round <= ROUNDS; round++) {
@@ -105,7 +105,7 @@ for (const oracle of ORACLES) {
   }
 }
 
-/** All that a walk gives, by `step` from cursor to reply. */
+/** Runs a full scan and returns its sorted elements. `step` returns the reply for a cursor. */
 async function walk(step: (cursor: string) => Promise<string> | string): Promise<string[]> {
   const found: string[] = [];
   let cursor = '0';
@@ -118,7 +118,7 @@ async function walk(step: (cursor: string) => Promise<string> | string): Promise
   return found.sort();
 }
 
-test('whole walks by SCAN, HSCAN, SSCAN and ZSCAN give the same keys, fields, members and scores', async () => {
+test('full scans with SCAN, HSCAN, SSCAN and ZSCAN return the same keys, fields, members and scores', async () => {
   const redis = await connect('redis-server');
   const engine = new Engine();
   const lines: string[][] = [];
@@ -156,40 +156,43 @@ test('whole walks by SCAN, HSCAN, SSCAN and ZSCAN give the same keys, fields, me
   redis.close();
 });
 
-/** Numbers of all kinds, none of which is NaN. */
+/** Returns a random number of widely varying magnitude, never NaN. */
 function drawNumber(random: Prng): number {
   const digits = random.uint32() * (random.chance(0.5) ? 1 : 2 ** 20 + 1);
   const value = digits / 10 ** random.below(random.chance(0.8) ? 12 : 300);
   return random.chance(0.5) ? value : -value * 10 ** random.below(30);
 }
 
-test.runIf(ORACLES.includes('valkey-server'))('scores are printed as since 7.2', async () => {
-  const redis = await connect('valkey-server');
-  const engine = new Engine();
-  const random = new Prng(72);
-  for (const protocol of [2, 3] as const) {
-    await redis.call('HELLO', String(protocol));
-    engine.reply.protocol = protocol;
-    const lines: string[][] = [];
-    for (let i = 0; i < 3000; i++) {
-      lines.push(['ZADD', 'z', String(drawNumber(random)), 'm'], ['ZSCORE', 'z', 'm']);
+test.runIf(ORACLES.includes('valkey-server'))(
+  'scores are formatted as in Redis 7.2 and later',
+  async () => {
+    const redis = await connect('valkey-server');
+    const engine = new Engine();
+    const random = new Prng(72);
+    for (const protocol of [2, 3] as const) {
+      await redis.call('HELLO', String(protocol));
+      engine.reply.protocol = protocol;
+      const lines: string[][] = [];
+      for (let i = 0; i < 3000; i++) {
+        lines.push(['ZADD', 'z', String(drawNumber(random)), 'm'], ['ZSCORE', 'z', 'm']);
+      }
+      const theirs = await redis.pipeline(lines);
+      let parted = 0;
+      for (const [i, line] of lines.entries()) {
+        const ours = engine.call(...line);
+        if (ours === theirs[i]) continue;
+        parted++;
+        const [our, their] = [ours, theirs[i]].map((reply) => Number(reply.split(/\r\n|,/)[1]));
+        expect([line, our]).toEqual([line, their]);
+      }
+      // Valkey's algorithm misses the shortest representation for a few numbers in a thousand.
+      expect(parted).toBeLessThan(lines.length / 200);
     }
-    const theirs = await redis.pipeline(lines);
-    let parted = 0;
-    for (const [i, line] of lines.entries()) {
-      const ours = engine.call(...line);
-      if (ours === theirs[i]) continue;
-      parted++;
-      const [our, their] = [ours, theirs[i]].map((reply) => Number(reply.split(/\r\n|,/)[1]));
-      expect([line, our]).toEqual([line, their]);
-    }
-    // its algorithm does not find the shortest digits of a few numbers in a thousand
-    expect(parted).toBeLessThan(lines.length / 200);
-  }
-  redis.close();
-});
+    redis.close();
+  },
+);
 
-test('SORT by numbers stores as it replies', async () => {
+test('numeric SORT replies and stores the same results as Redis', async () => {
   const redis = await connect('redis-server');
   const engine = new Engine();
   const numbers = ['3', '-1', '2.5', '1e3', '10', '9', ' 4', '0x10', '-0', '0', '', '-inf'];
@@ -212,7 +215,7 @@ test('SORT by numbers stores as it replies', async () => {
   redis.close();
 });
 
-test('times that are past delete or hide keys as in Redis', async () => {
+test('expiry times in the past delete or hide keys as in Redis', async () => {
   const redis = await connect('redis-server');
   const engine = new Engine();
   engine.keyspace.nowMs = Date.now();
@@ -249,7 +252,7 @@ test('times that are past delete or hide keys as in Redis', async () => {
   redis.close();
 });
 
-test('SPOP and SRANDMEMBER reply in the form of Redis, and with as many members', async () => {
+test('SPOP and SRANDMEMBER reply with the same type and number of members as Redis', async () => {
   for (const protocol of [2, 3] as const) {
     for (const oracle of ORACLES) {
       const redis = await connect(oracle);
@@ -279,7 +282,7 @@ test('SPOP and SRANDMEMBER reply in the form of Redis, and with as many members'
   }
 });
 
-/** Type and number of what a reply holds. */
+/** Returns a reply's type and element count. */
 function form(reply: string): string {
   const value = parseReply(reply);
   if (Array.isArray(value)) return `${reply.slice(0, 1)}${value.length}`;

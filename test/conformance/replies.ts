@@ -1,4 +1,4 @@
-/** The same lines to a real server and to whatever runs them here, reply by reply. */
+/** Runs the same commands on a real server and on Holdfast, and compares each reply. */
 import { expect } from 'vitest';
 import { isPartOfWalk, normalise, REPLAYS, timesAgree } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
@@ -7,13 +7,13 @@ import type { OracleName } from './oracles.ts';
 import type { RedisConnection } from './redis-server.ts';
 import { parseReply } from './reply-parser.ts';
 
-/** What an error names, besides the lines. */
+/** The context that a failure report includes besides the commands. */
 export interface Told {
   readonly oracle: OracleName;
   readonly seed: number;
 }
 
-/** Runs the lines on both sides; `run` gives our reply to one. */
+/** Runs the commands on both servers and compares the replies. `run` returns Holdfast's reply to one command. */
 export async function compareReplies(
   told: Told,
   redis: RedisConnection,

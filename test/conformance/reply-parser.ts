@@ -1,6 +1,6 @@
-/** Replies out of a stream (RESP2 and RESP3), as raw text of one byte a character and as values. */
+/** Splits a RESP2 or RESP3 stream into replies and parses them. Replies are Latin-1 strings, one character per byte. */
 
-/** An aggregate is an array (of a map: keys and values in turn), everything else its raw text. */
+/** A parsed reply. An aggregate is an array (a map alternates keys and values); any other reply is its raw text. */
 export type ReplyValue = string | ReplyValue[];
 
 export class ReplyParser {
@@ -10,7 +10,7 @@ export class ReplyParser {
     this.#text += text;
   }
 
-  /** The next whole reply as it was sent, or null when it has not arrived whole. */
+  /** Returns the raw text of the next reply, or null if it has not fully arrived. */
   next(): string | null {
     const end = endOfReply(this.#text, 0);
     if (end < 0) return null;
@@ -20,7 +20,7 @@ export class ReplyParser {
   }
 }
 
-/** The value of one whole reply. */
+/** Parses one complete reply. */
 export function parseReply(reply: string): ReplyValue {
   return parseAt(reply, 0)[0];
 }
@@ -41,7 +41,7 @@ function parseAt(text: string, at: number): [ReplyValue, number] {
   return [values, next];
 }
 
-/** How many replies stand in the aggregate at `at`; -1 when it is none. */
+/** Returns the number of elements in the aggregate at `at`, or -1 if the reply there is not an aggregate. */
 function childCount(text: string, at: number): number {
   const type = text[at];
   if (type !== '*' && type !== '%' && type !== '~' && type !== '>') return -1;
@@ -49,7 +49,7 @@ function childCount(text: string, at: number): number {
   return type === '%' ? count * 2 : count;
 }
 
-/** Where the reply at `at` ends; -1 when it is not whole. */
+/** Returns the end offset of the reply at `at`, or -1 if it is incomplete. */
 function endOfReply(text: string, at: number): number {
   const lineEnd = text.indexOf('\r\n', at);
   if (lineEnd < 0) return -1;
@@ -67,7 +67,7 @@ function endOfReply(text: string, at: number): number {
   return next;
 }
 
-/** What a bulk string holds; null of anything else. */
+/** Returns the content of a bulk string, or null for any other reply. */
 export function bulkContent(reply: string): string | null {
   if (!/^\$\d/.test(reply)) return null;
   return reply.slice(reply.indexOf('\r\n') + 2, -2);

@@ -1,4 +1,7 @@
-/** A restore loads all the data in the files that a real Redis wrote, or refuses them and names the remedy. */
+/**
+ * Restores from files that a real Redis wrote. A restore must either load all of their data, or refuse them with an
+ * error that explains the fix.
+ */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +27,7 @@ function write(name: string, ...pieces: Uint8Array[]): void {
   fs.writeFileSync(join(root, name), Buffer.concat(pieces));
 }
 
-/** The number of keys that a restore from `source` gives to a new shard. */
+/** Returns the number of keys that a new shard has after a restore from `source`. */
 async function restoredKeys(source: string): Promise<number> {
   const wanted = { manifest: source, expiry: 'keep', nowMs: Date.now() } as const;
   const content = await openContent(new FolderStore(root), wanted);
@@ -67,7 +70,7 @@ beforeAll(async () => {
 });
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-test('every form of an append-only file is refused with the way to get an RDB file', async () => {
+test('every form of append-only file is refused, with instructions for creating an RDB file', async () => {
   write('renamed-base.rdb', read(base));
   write('appendonly.aof', read(base), read(increment));
   write('preamble.rdb', read(base), read(increment));

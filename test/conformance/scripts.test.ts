@@ -1,6 +1,6 @@
 /**
- * What scripts may do with commands, and the commands about scripts: the same on real servers (cluster mode, all slots)
- * and on a session here, in both protocols.
+ * Compares EVAL, SCRIPT and the commands that scripts call between real servers in cluster mode and a Holdfast session,
+ * in RESP2 and RESP3.
  */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -20,7 +20,7 @@ afterAll(async () => {
 
 const WAITING = 'commands that would wait';
 
-/** What 7.0 says of keys of two slots in one command, as 7.2 has it. */
+/** Rewrites Redis 7.0's error for a cross-slot command in a script to the 7.2 wording. */
 function as72(reply: string): string {
   return reply.replace(
     /a non local key in a cluster node(?= script: 87d1)/,
@@ -30,7 +30,7 @@ function as72(reply: string): string {
 
 const sha1 = (text: string): string => createHash('sha1').update(text).digest('hex');
 
-/** A script with keys `{t}k` and `{t}l` and arguments `a` and `7`. */
+/** Returns an EVAL command with the keys `{t}k` and `{t}l` and the arguments `a` and `7`. */
 function script(text: string): readonly string[] {
   return ['EVAL', text, '2', '{t}k', '{t}l', 'a', '7'];
 }
@@ -166,29 +166,33 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
 
 const RUNS = ORACLES.flatMap((oracle) => [2, 3].map((protocol) => [oracle, protocol] as const));
 
-test.each(RUNS)('scripts and their commands as on %s with RESP%i', async (oracle, protocol) => {
-  const redis = await RedisConnection.open(servers.get(oracle)?.port ?? 0);
-  const ours = new TestHost().connect();
-  await redis.call('FLUSHALL');
-  await redis.call('SCRIPT', 'FLUSH');
-  await redis.call('HELLO', String(protocol));
-  ours.send('HELLO', protocol);
-  const different: unknown[] = [];
-  for (const [subject, lines] of Object.entries(LINES)) {
-    // 7.0 lets no script call them, and Valkey has other words for errors
-    if ((oracle === 'valkey-server') !== (subject === WAITING)) continue;
-    const theirs = await redis.pipeline(lines);
-    for (const [i, line] of lines.entries()) {
-      const reply = ours.send(...line);
-      if (reply === as72(theirs[i])) continue;
-      different.push({ subject, line: line.slice(0, 3), ours: reply, theirs: theirs[i] });
+test.each(RUNS)(
+  'scripts and their commands reply as on %s with RESP%i',
+  async (oracle, protocol) => {
+    const redis = await RedisConnection.open(servers.get(oracle)?.port ?? 0);
+    const ours = new TestHost().connect();
+    await redis.call('FLUSHALL');
+    await redis.call('SCRIPT', 'FLUSH');
+    await redis.call('HELLO', String(protocol));
+    ours.send('HELLO', protocol);
+    const different: unknown[] = [];
+    for (const [subject, lines] of Object.entries(LINES)) {
+      // Compare blocking commands only with Valkey, because Redis 7.0 refuses them in scripts. Compare the rest only with
+      // Redis, because Valkey words its errors differently.
+      if ((oracle === 'valkey-server') !== (subject === WAITING)) continue;
+      const theirs = await redis.pipeline(lines);
+      for (const [i, line] of lines.entries()) {
+        const reply = ours.send(...line);
+        if (reply === as72(theirs[i])) continue;
+        different.push({ subject, line: line.slice(0, 3), ours: reply, theirs: theirs[i] });
+      }
     }
-  }
-  redis.close();
-  expect(different).toEqual([]);
-});
+    redis.close();
+    expect(different).toEqual([]);
+  },
+);
 
-test('an error that a script meets is counted once', async () => {
+test('an error inside a script is counted once in errorstats', async () => {
   const redis = await RedisConnection.open(servers.get('redis-server')?.port ?? 0);
   const ours = new TestHost().connect();
   await redis.call('CONFIG', 'RESETSTAT');

@@ -1,4 +1,4 @@
-/** What a member answers on its Sentinel port: the same requests to a real Sentinel get the same replies. */
+/** Sends the same requests to Holdfast's Sentinel port and to a real Sentinel, and compares the replies. */
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
@@ -84,11 +84,11 @@ afterAll(async () => {
   await primary.stop();
 });
 
-/** Fields that are times, ids, or settings of that one Sentinel. */
+/** Fields that are specific to one Sentinel: times, IDs and settings. */
 const OWN =
   /^(?:runid|id|(?:last|down|info)-.*|role-reported-time|link-refcount|master0:.*|run_id:.*)$/;
 
-/** A reply with what differs between two Sentinels left out. */
+/** Removes the values that differ between any two Sentinels from a reply. */
 function comparable(value: ReplyValue): ReplyValue {
   if (!Array.isArray(value)) return value.replaceAll(/\b[0-9a-f]{40}\b/g, 'ID');
   return value.map((part, at) => {
@@ -145,21 +145,21 @@ const QUESTIONS = [
   'CLIENT',
 ];
 
-test('questions', async () => {
+test('queries get the same replies in RESP2', async () => {
   expect(await ask(port, QUESTIONS)).toEqual(await ask(oracle.port, QUESTIONS));
 });
 
-test('questions by RESP3', async () => {
+test('queries get the same replies in RESP3', async () => {
   const lines = ['HELLO 3 AUTH default x SETNAME me', ...QUESTIONS];
   expect(await ask(port, lines)).toEqual(await ask(oracle.port, lines));
 });
 
-test('HELLO', async () => {
+test('HELLO gets the same replies', async () => {
   const lines = ['HELLO', 'HELLO 2', 'HELLO 4', 'HELLO x', 'HELLO 3 SETNAME', 'HELLO 3', 'HELLO'];
   expect(await ask(port, lines)).toEqual(await ask(oracle.port, lines));
 });
 
-test('subscriptions', async () => {
+test('subscription commands get the same replies', async () => {
   const lines = [
     'UNSUBSCRIBE',
     'SUBSCRIBE',
@@ -179,7 +179,7 @@ test('subscriptions', async () => {
   expect(await ask(port, lines)).toEqual(await ask(oracle.port, lines));
 });
 
-test('the section of INFO that Sentinel alone has', async () => {
+test('the sentinel section of INFO is the same', async () => {
   const [[, info]] = await ask(port, ['INFO sentinel']);
   const [[, expected]] = await ask(oracle.port, ['INFO sentinel']);
   expect(info).toBe(expected);

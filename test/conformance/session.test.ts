@@ -1,6 +1,6 @@
 /**
- * The same commands to a real redis-server (7.0, cluster mode, all slots) and to sessions here: the replies
- * must be the same bytes. What Redis 7.2 words differently is rewritten first, see `as72`.
+ * Sends the same connection, transaction and ACL commands to a real Redis 7.0 in cluster mode and to Holdfast sessions.
+ * The replies must match byte for byte, after `as72` has normalized the texts that changed in Redis 7.2.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
@@ -31,7 +31,7 @@ afterAll(async () => {
   await server?.stop();
 });
 
-/** Redis 7.0's words as 7.2 has them, and what must differ between two servers left out. */
+/** Normalizes the texts that differ between Redis 7.0 and 7.2, and the client ID. */
 function as72(reply: string): string {
   return reply
     .replace(/\$\d\r\n7\.0\.\d+\r\n/, '$5\r\n7.2.4\r\n')
@@ -44,7 +44,7 @@ function as72(reply: string): string {
 
 type Word = string | number | Uint8Array;
 
-/** Two servers side by side; connections are made in the same order on both. */
+/** A real server and a Holdfast host, with connections opened in the same order on both. */
 class Pair {
   readonly host: TestHost;
   #ours: TestClient[] = [];
@@ -76,7 +76,7 @@ class Pair {
     while ((await theirTimeMs()) < end);
   }
 
-  /** Sends and expects the same reply. */
+  /** Sends a command to both servers and throws if the replies differ. */
   async same(connection: number, ...words: Word[]): Promise<string> {
     const [ours, theirs] = await this.both(connection, ...words);
     if (ours !== theirs) {
@@ -116,7 +116,7 @@ test('connection commands and their errors', async () => {
   for (const line of words(lines)) await pair.same(0, ...line);
 });
 
-test('names with spaces and control characters are refused alike', async () => {
+test('client names with spaces or control characters are refused as in Redis', async () => {
   const pair = await pairOf(1);
   for (const name of ['a b', 'a\nb', 'é', '', '~', '\x7f']) {
     await pair.same(0, 'CLIENT', 'SETNAME', name);
@@ -165,7 +165,7 @@ test('transactions: scripted flows over three connections', async () => {
   for (const [connection, ...line] of words(flows)) await pair.same(Number(connection), ...line);
 });
 
-/** PASS is longer than `k` lives, which is there when a flow begins. */
+/** Scenarios with an expiring key. `k` exists at the start, and `PASS` waits until it has expired. */
 const EXPIRING: Readonly<Record<string, string>> = {
   'dead when EXEC comes': '0 WATCH k | PASS',
   'dead, and found so by others': '0 WATCH k | PASS | 1 GET k',
@@ -180,7 +180,7 @@ const EXPIRING: Readonly<Record<string, string>> = {
 
 for (const [name, flow] of Object.entries(EXPIRING)) {
   test(`transactions: a watched key that is ${name}`, async () => {
-    // a machine that is busy may let the key die before it is watched: then again, with a longer life
+    // On a loaded machine the key may expire before it is watched. In that case, retry with a longer TTL.
     for (let lifeMs = 25; ; lifeMs *= 4) {
       const pair = await pairOf(2);
       await pair.same(1, 'SET', 'k', 'v', 'PX', lifeMs);
@@ -229,7 +229,8 @@ test('transactions: random commands over three connections', async () => {
     const connection = random.below(3);
     history.push(`${connection} ${line.join(' ')}`);
     const [ours, theirs] = await pair.both(connection, ...line);
-    // Redis queues nothing more once a watched key has changed; here that is seen by EXEC, after the slots
+    // Redis stops queuing commands once a watched key has changed. Holdfast detects the change in EXEC, after the slot
+    // check.
     const late = /^(\*-1|-EXECABORT)/.test(theirs) && ours.startsWith('-CROSSSLOT');
     const told = { seed, history: history.slice(-25), ours };
     expect(told).toEqual({ ...told, ours: late ? ours : theirs });
@@ -250,7 +251,7 @@ const RULES = [
   '~* +@connection -client|list',
 ];
 
-test('rights: ACL DRYRUN and NOPERM agree for many users and commands', async () => {
+test('ACL: DRYRUN and NOPERM match Redis for many users and commands', async () => {
   const users = RULES.map((accessString, at) => ({
     name: `u${at}`,
     on: true,
@@ -297,7 +298,7 @@ test('rights: ACL DRYRUN and NOPERM agree for many users and commands', async ()
   }
 });
 
-test('rights: ACL GETUSER and LIST show keys, channels, selectors and simple commands alike', async () => {
+test('ACL: GETUSER and LIST show keys, channels, selectors and simple commands as Redis does', async () => {
   for (const accessString of ['~* &* +@all', '~a:* %R~b &c* +get', '(~b:* +set)', '%W~a ~c']) {
     const name = 'shown';
     const pair = await pairOf(1, [
@@ -314,14 +315,14 @@ test('rights: ACL GETUSER and LIST show keys, channels, selectors and simple com
   }
 });
 
-test('what a browser was made to send gets no reply there either, and nothing behind it runs', async () => {
+test('Redis also closes the connection on an HTTP request and runs none of the commands after it', async () => {
   const connection = await open();
   const request = connection.raw('PING\r\nPOST / HTTP/1.1\r\nHost: x\r\n\r\nSET posted 1\r\n');
   await expect(request).rejects.toThrow('connection closed');
   expect(await admin.call('EXISTS', 'posted')).toBe(':0\r\n');
 });
 
-test('protocol errors are worded alike, and close', async () => {
+test('protocol errors have the same text as in Redis', async () => {
   for (const bytes of [
     '*1\r\nx\r\n',
     '*1\r\n$-1\r\n',
@@ -359,7 +360,7 @@ function bulkText(reply: string): string {
   return textOf(readPlain(reply));
 }
 
-/** Commands between `|` and line ends, words between spaces. */
+/** Splits text into commands at `|` and line ends, and each command into arguments at spaces. */
 function words(text: string): string[][] {
   return text
     .split(/[|\n]/)

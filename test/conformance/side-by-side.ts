@@ -1,6 +1,7 @@
 /**
- * The same commands on several connections of a real server and of sessions here: after each, every connection must
- * have got the same bytes, so also who was served by it, and in which order.
+ * Runs the same commands over several connections to a real server and to Holdfast sessions. After each command, every
+ * connection must have received the same bytes. This also checks which blocked clients and subscribers were served, and
+ * in what order.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -9,10 +10,10 @@ import { request, TestClient, TestHost } from '#node/session/testing/host.ts';
 import { RedisConnection } from './redis-server.ts';
 import { parseReply } from './reply-parser.ts';
 
-/** How many lines an error shows. */
+/** The number of recent commands that an error message includes. */
 const SHOWN_LINES = 8;
 
-/** A connection that gathers whatever comes. */
+/** A connection that collects all data that it receives. */
 class Listener {
   readonly socket: Socket;
   #received = '';
@@ -30,7 +31,7 @@ class Listener {
     this.socket.on('close', () => this.#news());
   }
 
-  /** What came since the last call, as soon as it is so much; less when no more comes. */
+  /** Returns the data received since the last call, once it has `length` bytes. Returns less on close or after 5 s. */
   async take(length: number): Promise<string> {
     const deadline = AbortSignal.timeout(5000);
     while (this.#received.length < length && !this.socket.closed && !deadline.aborted) {
@@ -49,7 +50,7 @@ export class SideBySide {
   readonly host = new TestHost();
   readonly #ours: TestClient[] = [];
   readonly #theirs: Listener[] = [];
-  /** Asks the real server how far it is. */
+  /** An extra connection, used to wait until the real server has processed the earlier commands. */
   readonly #control: RedisConnection;
   readonly #lines: string[] = [];
 
@@ -57,7 +58,7 @@ export class SideBySide {
     this.#control = control;
   }
 
-  /** For the test that runs. Both sides are empty. Connections have the same ids on both. */
+  /** Opens connections for the current test. Both servers start empty, and the client IDs are the same on both. */
   static async open(port: number, connections: number): Promise<SideBySide> {
     const pair = new SideBySide(await RedisConnection.open(port));
     onTestFinished(() => pair.#close());
@@ -73,7 +74,10 @@ export class SideBySide {
     return pair;
   }
 
-  /** Runs `connection WORD …`, where `#1` is the id of connection 1, and expects the same at all connections. */
+  /**
+   * Runs a step of the form `CONNECTION COMMAND…` and compares the output of all connections. `#1` is replaced with the
+   * client ID of connection 1.
+   */
   async run(line: string): Promise<void> {
     this.#lines.push(line.trim());
     const [connection, ...words] = line.trim().split(' ');
@@ -92,11 +96,13 @@ export class SideBySide {
       if (reply === theirs) continue;
       const [our, their] = [reply, theirs].map((text) => JSON.stringify(text));
       const lines = this.#lines.slice(-SHOWN_LINES).join(' | ');
-      throw new Error(`${lines}: connection ${at} got ${our}, of the real server ${their}`);
+      throw new Error(
+        `${lines}: connection ${at} got ${our} from Holdfast and ${their} from the real server`,
+      );
     }
   }
 
-  /** Sessions go on that were to do so in a later turn. */
+  /** Resumes the sessions that were deferred to a later event-loop iteration. */
   #resumeLater(): void {
     const { later } = this.host;
     while (later.size > 0) {
@@ -106,18 +112,18 @@ export class SideBySide {
     }
   }
 
-  /** The real server has run what was sent, and what it answered has left. */
+  /** Waits until the real server has run all commands that were sent and has written their replies. */
   async #settled(): Promise<void> {
-    // each connection's input is read in a turn of its loop, and replies to all leave before the next
+    // Each event-loop iteration reads the input of every connection and writes all replies before the next one starts.
     for (let turn = 0; turn < 3; turn++) await this.#control.call('PING');
   }
 
-  /** The connection waits for a key: what it sends is held. */
+  /** Returns whether the connection is blocked on a key, in which case its further commands are queued. */
   isWaiting(connection: number): boolean {
     return this.#ours[connection].session.blocked;
   }
 
-  /** Runs lines that `|` or line ends part. */
+  /** Runs steps that are separated by `|` or line ends. */
   async runAll(lines: string): Promise<void> {
     for (const line of lines.split(/[|\n]/)) if (line.trim() !== '') await this.run(line);
   }

@@ -1,4 +1,7 @@
-/** A connection to a real server as it starts by default, and one to a host of ours without cluster mode. */
+/**
+ * Opens a pair of connections for comparison: one to a real non-cluster server, and one to a Holdfast host in
+ * standalone mode.
+ */
 import { fromLatin1 } from '#base/bytes.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 import type { Line } from './draw.ts';
@@ -7,11 +10,11 @@ import { RedisConnection, type RedisServer, request } from './redis-server.ts';
 export interface PlainPair {
   readonly host: TestHost;
   readonly redis: RedisConnection;
-  /** What ours answers. */
+  /** Runs a command on Holdfast and returns the reply. */
   readonly run: (line: Line) => string;
 }
 
-/** Both without keys. */
+/** Opens the pair with both servers empty. */
 export async function openPlainPair(server: RedisServer, protocol: 2 | 3): Promise<PlainPair> {
   const redis = await RedisConnection.open(server.port);
   await redis.call('FLUSHALL');

@@ -1,6 +1,6 @@
 /**
- * Sessions without cluster mode beside a real server as it starts by default: the same replies, whatever slots the keys
- * of a command have.
+ * Compares standalone mode with a non-cluster redis-server. The replies must match even if a command's keys are in
+ * different slots.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
@@ -43,17 +43,20 @@ for (const [at, family] of Object.keys(FAMILIES).entries()) {
   });
 }
 
-/** What BY finds nothing for is in any order there. */
+/** Excludes SORT with missing BY keys, for which Redis returns the elements in any order. */
 function isComparable(line: Line): boolean {
   return !line.includes('w_*');
 }
 
-/** None is out of range: see `differences.ts`. */
+/** Returns a weight that is never out of range; see `differences.ts`. */
 function weight(draw: Draw): string {
   return draw.random.chance(0.02) ? 'none' : String((draw.random.below(100) - 50) / 8);
 }
 
-/** Of the elements 0 to 9 some have a weight, a name, a hash with both, or a list in the place of these. */
+/**
+ * Generates the keys that SORT looks up for the elements 0 to 9. Each element may have a weight, a name, a hash, or a
+ * list instead of a weight.
+ */
 function drawLookedUp(draw: Draw): string[][] {
   return Array.from({ length: 10 }, (_, element) => [
     ['DEL', `w:${element}`, `${element}:name`, `h:${element}`],
@@ -64,7 +67,7 @@ function drawLookedUp(draw: Draw): string[][] {
   ]).flat();
 }
 
-test('SORT by, and of, what it looks up', async () => {
+test('SORT with BY and GET patterns matches Redis', async () => {
   const { redis, run } = await connect(2);
   const told = { oracle: 'redis-server', seed: 31 } as const;
   const draw = new Draw(new Prng(told.seed), Date.now());
@@ -88,7 +91,7 @@ test('SORT by, and of, what it looks up', async () => {
       ...elements.flatMap((element) => [draw.of(['0', '1']), element]),
     ]);
     for (let i = 0; i < 20; i++) {
-      // equal names are in any order there
+      // Do not sort by name, because Redis orders equal names arbitrarily.
       const by = draw.of([[], ['BY', 'w:*'], ['BY', 'h:*->w'], ['BY', 'none', 'ALPHA']]);
       const key = by[1] === 'none' ? draw.of(['l', 'z']) : draw.of(['l', 's', 'z']);
       const gets = draw.random.chance(0.7) ? draw.times(3, () => ['GET', pattern()]) : [];
@@ -105,7 +108,7 @@ test('SORT by, and of, what it looks up', async () => {
   redis.close();
 });
 
-test('SORT ALPHA by names that are looked up, some of which are not there', async () => {
+test('SORT ALPHA with BY keys, some of them missing, matches Redis', async () => {
   const { redis, run } = await connect(3);
   const lines = [['RPUSH', 'l', '1', '2', '3', '4']];
   for (const [element, name] of [
@@ -121,7 +124,7 @@ test('SORT ALPHA by names that are looked up, some of which are not there', asyn
   redis.close();
 });
 
-test('whoever may not read every key may not have SORT look keys up', async () => {
+test('SORT refuses BY and GET patterns for a user that cannot read all keys', async () => {
   const { host, redis, run } = await connect(2);
   const rules = {
     all: '~* +@all',
@@ -159,7 +162,7 @@ test('whoever may not read every key may not have SORT look keys up', async () =
 const LINES_ABOUT_CLUSTERS = `CLUSTER INFO | CLUSTER SLOTS | CLUSTER NODES | CLUSTER SHARDS | CLUSTER MYID | CLUSTER HELP
   CLUSTER NOSUCH | CLUSTER | CLUSTER INFO x | CLUSTER KEYSLOT k | ASKING | SPUBLISH a b | INFO cluster`;
 
-test('it has no cluster to speak of', async () => {
+test('cluster commands reply as on a Redis without cluster support', async () => {
   const { redis, run } = await connect(3);
   for (const text of LINES_ABOUT_CLUSTERS.split(/[|\n]/)) {
     const line = text.trim().split(' ');

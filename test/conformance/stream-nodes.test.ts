@@ -1,13 +1,13 @@
 /**
- * Long streams of entries of all sizes, on a real server and on our engine: their nodes begin and end at the same
- * entries, so `~` trims as many.
+ * Builds long streams with entries of many sizes on a real server and on Holdfast. Their internal nodes must split at
+ * the same entries, so that approximate trimming (`~`) removes the same entries.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 
-/** At the limits of what Redis keeps as an integer, and in how many bytes. */
+/** Values at the boundaries of Redis's integer encodings. */
 const ODD_VALUES = [
   ...'0 -0 01 127 128 4095 4096 -4096 -4097 32767 32768 8388607 8388608 2147483648'.split(' '),
   ...'9223372036854775807 9223372036854775808 -9223372036854775808 -9223372036854775809'.split(' '),
@@ -54,14 +54,17 @@ function drawLines(random: Prng): string[][] {
   return lines;
 }
 
-test.each([1, 2, 3, 4, 5, 6])('seed %i: the same nodes after each line', async (seed) => {
-  const redis = await RedisConnection.open(server.port);
-  await redis.call('FLUSHALL');
-  const engine = new Engine();
-  const lines = drawLines(new Prng(seed));
-  const theirs = await redis.pipeline(lines);
-  for (const [i, line] of lines.entries()) {
-    expect([line, engine.call(...line)]).toEqual([line, theirs[i]]);
-  }
-  redis.close();
-});
+test.each([1, 2, 3, 4, 5, 6])(
+  'seed %i: the stream has the same nodes after each command',
+  async (seed) => {
+    const redis = await RedisConnection.open(server.port);
+    await redis.call('FLUSHALL');
+    const engine = new Engine();
+    const lines = drawLines(new Prng(seed));
+    const theirs = await redis.pipeline(lines);
+    for (const [i, line] of lines.entries()) {
+      expect([line, engine.call(...line)]).toEqual([line, theirs[i]]);
+    }
+    redis.close();
+  },
+);

@@ -1,11 +1,14 @@
-/** CLIENT TRACKING: who is told of which keys, when, and in which words, as real servers do it. */
+/**
+ * Compares CLIENT TRACKING with real servers: which clients receive invalidations, for which keys, when, and in what
+ * format.
+ */
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { ORACLES } from './oracles.ts';
 import { type RedisServer, startRedis } from './redis-server.ts';
 import { SideBySide } from './side-by-side.ts';
 
-describe.each(ORACLES)('like %s', (name) => {
+describe.each(ORACLES)('compared with %s', (name) => {
   let server: RedisServer;
   beforeAll(async () => {
     server = await startRedis(name);
@@ -19,7 +22,7 @@ describe.each(ORACLES)('like %s', (name) => {
     await pair.runAll(lines);
   }
 
-  test('options, and what is wrong with them', async () => {
+  test('options and their errors', async () => {
     await same(
       2,
       `0 CLIENT CACHING YES | 0 CLIENT CACHING what | 0 CLIENT GETREDIR | 0 CLIENT TRACKINGINFO | 0 CLIENT TRACKING what
@@ -36,7 +39,7 @@ describe.each(ORACLES)('like %s', (name) => {
     );
   });
 
-  test('a key is told once to all who have read it, after the reply; their own changes unless NOLOOP', async () => {
+  test('a key is invalidated once for each reader, after the reply, including for its own writes unless NOLOOP is set', async () => {
     await same(
       3,
       `0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 PING | 1 CLIENT REPLY SKIP | 1 HELLO 3 | 1 PING | 0 CLIENT TRACKING ON | 1 CLIENT TRACKING ON NOLOOP
@@ -50,7 +53,7 @@ describe.each(ORACLES)('like %s', (name) => {
     );
   });
 
-  test('OPTIN and OPTOUT: CLIENT CACHING is about the next command or transaction', async () => {
+  test('OPTIN and OPTOUT: CLIENT CACHING applies to the next command or transaction', async () => {
     await same(
       2,
       `0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 PING | 0 CLIENT TRACKING ON OPTIN | 0 GET a | 1 SET a 1 | 0 CLIENT CACHING YES | 0 GET a
@@ -60,7 +63,7 @@ describe.each(ORACLES)('like %s', (name) => {
     );
   });
 
-  test('BCAST: keys by their beginnings, whoever reads them', async () => {
+  test('BCAST: keys are invalidated by prefix, whether or not the client read them', async () => {
     await same(
       3,
       `0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 PING | 1 CLIENT REPLY SKIP | 1 HELLO 3 | 1 PING | 0 CLIENT TRACKING ON BCAST PREFIX a PREFIX {t}b
@@ -70,7 +73,7 @@ describe.each(ORACLES)('like %s', (name) => {
     );
   });
 
-  test('REDIRECT: another connection is told; when it is gone, the first one', async () => {
+  test('REDIRECT: invalidations go to another connection, and the tracking client is notified if that one is closed', async () => {
     const pair = await SideBySide.open(server.port, 3);
     await pair.runAll(`0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 PING | 1 CLIENT REPLY SKIP | 1 HELLO 3 | 1 PING
       0 CLIENT TRACKING ON REDIRECT #1 | 0 GET a | 2 SET a 1 | 0 GET a | 2 FLUSHALL | 0 GET a`);
@@ -79,7 +82,7 @@ describe.each(ORACLES)('like %s', (name) => {
       2 SET a 4 | 0 CLIENT TRACKINGINFO`);
   });
 
-  test('REDIRECT to a subscriber in RESP2: a message', async () => {
+  test('REDIRECT to a RESP2 subscriber delivers invalidations as Pub/Sub messages', async () => {
     await same(
       3,
       `0 CLIENT TRACKING ON REDIRECT #1 | 0 GET a | 2 SET a 1 | 1 SUBSCRIBE __redis__:invalidate | 0 GET a | 2 SET a 2
@@ -89,7 +92,7 @@ describe.each(ORACLES)('like %s', (name) => {
   });
 
   test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
-    'whatever three connections with any options do, each is told the same: seed %i',
+    'random commands and options on three connections cause the same invalidations: seed %i',
     async (seed) => {
       const random = new Prng(seed);
       const pair = await SideBySide.open(server.port, 3);

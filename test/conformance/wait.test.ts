@@ -1,6 +1,6 @@
 /**
- * WAIT and WAITAOF against a valkey-server (Redis 7.0 knows one of them): a primary with one replica there, and a
- * simulated shard with one replica here. Where the figures must agree they are compared.
+ * Compares WAIT and WAITAOF between a Valkey primary with one replica and a simulated Holdfast shard with one replica,
+ * in cases where the counts must agree. Redis 7.0 is not used because it lacks WAITAOF.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SimShard } from '../sim/parts/shard.ts';
@@ -34,7 +34,7 @@ class Ours {
     this.#shard.world.runUntil(this.#shard.world.nowMs + 100);
   }
 
-  /** The reply as RESP. */
+  /** Runs a command and returns its reply as RESP. */
   call(...words: string[]): string {
     const { replies } = this.#client;
     const before = replies.length;
@@ -52,11 +52,9 @@ function encode(reply: Reply): string {
   return `*${reply.length}\r\n${reply.map(encode).join('')}`;
 }
 
-test.runIf(hasOracle)(
-  'errors, and answers with and without blocking, are those of Valkey',
-  async () => {
-    const ours = new Ours();
-    const lines = `
+test.runIf(hasOracle)('errors and replies, with and without blocking, match Valkey', async () => {
+  const ours = new Ours();
+  const lines = `
     SET k v | WAIT 1 0 | WAIT 0 0 | WAIT -1 0 | WAIT 1 100 | WAIT 2 50 | SET k w | WAITAOF 1 1 0 | WAITAOF 0 0 0
     SET k x | WAITAOF 1 1 0 | WAITAOF 1 0 0 | WAITAOF 1 2 50 | WAITAOF 0 2 50
     WAIT | WAIT 1 | WAIT 1 2 3 | WAIT x 0 | WAIT 1 x | WAIT 1 -1 | WAIT x -1 | WAIT 1 1.5 | WAIT 99999999999999999999 0
@@ -64,12 +62,11 @@ test.runIf(hasOracle)(
     WAITAOF 1 1 | WAITAOF 2 0 0 | WAITAOF -1 0 0 | WAITAOF x 0 0 | WAITAOF 0 -1 0 | WAITAOF 0 x 0 | WAITAOF 0 0 -1
     WAITAOF 0 0 x | WAITAOF 9223372036854775808 0 0 | WAITAOF x x x | WAITAOF 2 x x | WAITAOF 1 -1 x
     MULTI | WAIT 5 0 | WAIT x 0 | WAITAOF 1 5 0 | EXEC | WAIT 1 0`;
-    for (const line of lines.split(/[|\n]/).map((words) => words.trim().split(' '))) {
-      if (line[0] === '') continue;
-      expect([line.join(' '), ours.call(...line)]).toEqual([
-        line.join(' '),
-        await theirs.call(...line),
-      ]);
-    }
-  },
-);
+  for (const line of lines.split(/[|\n]/).map((words) => words.trim().split(' '))) {
+    if (line[0] === '') continue;
+    expect([line.join(' '), ours.call(...line)]).toEqual([
+      line.join(' '),
+      await theirs.call(...line),
+    ]);
+  }
+});

@@ -1,6 +1,6 @@
 /**
- * Commands that wait for keys, on several connections: the same steps on real servers and here. After each step what
- * every connection has been sent by then is compared, so also who was served by it, and in which order.
+ * Compares blocking commands on several connections with real servers. The output of every connection is compared after
+ * each step, which also checks which blocked clients were served and in what order.
  */
 import { afterAll, beforeAll, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
@@ -72,7 +72,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     '0 CLIENT REPLY OFF | 0 BLPOP {t}a 0 | 3 RPUSH {t}a x | 0 CLIENT REPLY ON | 0 BLPOP {t}a 0 | 3 RPUSH {t}a y',
 };
 
-/** 7.0 takes times far off for negative ones. */
+/** Redis 7.0 treats very large timeouts as negative. */
 const SINCE_72 = {
   'far timeouts': '0 BLPOP {t}a inf | 0 BLPOP {t}a 1e18 | 0 BLPOP {t}a 1e400 | 0 BLPOP {t}a -1e400',
 };
@@ -81,7 +81,7 @@ for (const oracle of ORACLES) {
   const scenarios = oracle === 'redis-server' ? SCENARIOS : { ...SCENARIOS, ...SINCE_72 };
   for (const protocol of [2, 3] as const) {
     test.each(Object.entries(scenarios))(
-      `%s: replies and who gets them are those of ${oracle} in RESP${protocol}`,
+      `%s: each connection gets the same replies as on ${oracle} in RESP${protocol}`,
       async (_, lines) => {
         const pair = await open(oracle, protocol);
         await pair.runAll(lines);
@@ -128,7 +128,7 @@ function drawLine(random: Prng): string {
   ]);
 }
 
-/** One that does not wait: somebody has to feed the others. */
+/** Generates a non-blocking command, so that one connection can always push data for the others. */
 function drawFeeding(random: Prng): string {
   const line = drawLine(random);
   return line.startsWith('B') ? drawFeeding(random) : line;
@@ -136,13 +136,13 @@ function drawFeeding(random: Prng): string {
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
 
-// 7.0 gives a client the key that woke him, later versions the first of his keys that has something
+// Redis 7.0 serves a client from the key that woke it. Later versions use the client's first non-empty key.
 test.runIf(ORACLES.includes('valkey-server')).each(SEEDS)(
-  'random steps end alike: seed %i',
+  'random steps give the same replies as on Valkey: seed %i',
   async (seed) => {
     const random = new Prng(seed);
     const pair = await open('valkey-server', seed % 2 === 0 ? 2 : 3);
-    // Valkey 8 lets a nested MULTI break the outer one
+    // Avoid nested MULTI, because Valkey 8 then aborts the outer transaction.
     const inMulti = new Set<number>();
     for (let step = 0; step < 150; step++) {
       const at = random.below(CONNECTIONS);
@@ -150,7 +150,8 @@ test.runIf(ORACLES.includes('valkey-server')).each(SEEDS)(
       const line = drawn === 'MULTI' && inMulti.has(at) ? 'EXEC' : drawn;
       if (line === 'MULTI') inMulti.add(at);
       if (line === 'EXEC') inMulti.delete(at);
-      // what several connections have sent while they waited, Valkey runs in an order of its own
+      // Skip blocked connections, because Valkey runs the queued commands of several connections in an unspecified
+      // order.
       if (!pair.isWaiting(at)) await pair.run(`${at} ${line}`);
     }
   },

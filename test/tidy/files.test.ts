@@ -1,4 +1,4 @@
-/** What holds for every source file, and for files that are generated from sources. */
+/** Checks conventions that apply to every source file, and that generated files are up to date. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,43 +21,43 @@ function read(file: string): string {
   return readFileSync(join(root, file), 'utf8');
 }
 
-test('docs/OPTIONS.md is what the option table says (npm run generate)', () => {
+test('the options reference is up to date (npm run generate)', () => {
   expect(read('docs/OPTIONS.md')).toBe(renderOptions());
 });
 
-test('docs/METRICS.md is what the metrics table says (npm run generate)', () => {
+test('the member metrics reference is up to date (npm run generate)', () => {
   expect(read('docs/METRICS.md')).toBe(renderMetrics());
 });
 
-test('docs/OPERATOR-METRICS.md is what its metrics table says (npm run generate)', () => {
+test('the operator metrics reference is up to date (npm run generate)', () => {
   expect(read('docs/OPERATOR-METRICS.md')).toBe(renderOperatorMetrics());
 });
 
-test('docs/ALERTS.md and the rules of the chart are what the tables of alerts say (npm run generate)', () => {
+test("docs/ALERTS.md and the chart's alert rules are up to date (npm run generate)", () => {
   for (const [file, text] of alertFiles()) expect(read(file)).toBe(text);
 });
 
-test('the dashboards of the chart are what their tables say (npm run generate)', () => {
+test("the chart's dashboards are up to date (npm run generate)", () => {
   const folder = 'charts/holdfast/files/dashboards';
   const files = DASHBOARDS.map(({ uid }) => `${folder}/${uid}.json`);
   expect(tracked.filter((file) => file.startsWith(folder))).toEqual(files.toSorted());
   expect(files.map(read)).toEqual(DASHBOARDS.map(renderDashboard));
 });
 
-test('every source file opens with what it is', () => {
+test('every source file starts with a header comment', () => {
   const bare = sources
     .filter((file) => !file.endsWith('.test.ts'))
     .filter((file) => !/^(?:\/\*\*|\/\/)/.test(read(file)));
   expect(bare).toEqual([]);
 });
 
-test('nothing is left undone and no test is left out', () => {
+test('no file has a to-do marker or a focused or placeholder test', () => {
   const marks = /\b(?:TODO|FIXME|XXX)\b|\b(?:it|test|describe)\.(?:only|todo)\b/;
   const self = 'test/tidy/files.test.ts';
   expect(sources.filter((file) => file !== self && marks.test(read(file)))).toEqual([]);
 });
 
-test('lines are at most 120 columns in comments, where the formatter does not look', () => {
+test('comment lines, which the formatter does not wrap, are at most 120 columns', () => {
   const long = sources.flatMap((file) =>
     read(file)
       .split('\n')
@@ -74,7 +74,7 @@ test('every Markdown file has one title', () => {
   expect(untitled.filter((file) => !hasCodeTitle(file))).toEqual([]);
 });
 
-/** A `# comment` inside a code block looks like a title. */
+/** Checks for exactly one title outside code blocks, in which a `# comment` looks like a title. */
 function hasCodeTitle(file: string): boolean {
   const outside = read(file).replace(/^```[\s\S]*?^```/gm, '');
   return (outside.match(/^# /gm) ?? []).length === 1;

@@ -1,8 +1,10 @@
-/** Commands on the bits of strings. */
+/** Generates random bitmap commands (SETBIT, BITCOUNT, BITFIELD and others) for the conformance tests. */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 
-/** Numbers of bits: within short strings, at the ends of bytes and words, and what no string has. */
+/**
+ * Returns a bit offset: usually within a short string, including byte and word boundaries, and occasionally invalid.
+ */
 function offset(d: Draw): string {
   if (d.random.chance(0.9)) return String(d.random.below(d.of([9, 70, 520])));
   return d.of(['-1', '4294967296', '9223372036854775807', 'x', '', '#1', '01', '1.5']);
@@ -10,7 +12,7 @@ function offset(d: Draw): string {
 
 const UNITS = ['BIT', 'BYTE', 'BIT', 'bit', 'byte', 'BITS'];
 
-/** `start end unit`, or a part of it. */
+/** Returns the arguments `start end unit`, or a prefix of them. */
 function range(d: Draw): string[] {
   const bound = (): string =>
     d.random.chance(0.9) ? String(d.random.below(80) - 30) : d.integer();
@@ -29,7 +31,7 @@ function fieldOffset(d: Draw): string {
   return d.random.chance(0.2) ? `#${d.random.below(6)}` : offset(d);
 }
 
-/** Numbers about the ends of what some width holds. */
+/** Returns an integer, usually near the limit of one of the field widths. */
 function number(d: Draw): string {
   if (d.random.chance(0.1)) return d.integer();
   const power = 1n << BigInt(d.of(WIDTHS) - 1);

@@ -1,32 +1,38 @@
-/** A family of commands: how its lines are drawn and what of its replies is compared. */
+/**
+ * Defines a family of related commands for the conformance tests: how to generate their arguments and how to compare
+ * their replies.
+ */
 import type { Draw, Line } from '../draw.ts';
 import type { ReplyValue } from '../reply-parser.ts';
 
-/** What the oracle does in place of a command that chose by chance, and the reply that it must give. */
+/** The deterministic command that the reference server runs instead of a random one, and its expected reply. */
 export interface Replay {
   readonly line: Line;
   readonly reply: string;
 }
 
 export interface Family {
-  /** How to draw the arguments of each command. */
+  /** The argument generator of each command. */
   readonly commands: Readonly<Record<string, (d: Draw) => string[]>>;
-  /** Commands that end a sequence's interesting state: drawn less often. */
+  /** Commands that are generated less often, typically because they destroy the state that a sequence has built. */
   readonly rare?: readonly string[];
-  /** Replies with a time in them may differ by this many of their units. */
+  /** Commands that reply with a time, and the allowed difference in the reply's own unit. */
   readonly timed?: Readonly<Record<string, number>>;
-  /** Replies in no promised order; the number says how many neighbours belong together. */
+  /** Commands whose replies are unordered, and the number of consecutive elements that form one item. */
   readonly unordered?: Readonly<Record<string, number>>;
-  /** Replies by chance, of which the shape is compared. */
+  /** Commands with random replies, of which only the structure is compared. */
   readonly random?: readonly string[];
-  /** Replies with doubles in them, which are compared as numbers: 7.0 printed 17 digits of them. */
+  /** Commands whose replies contain doubles. They are compared as numbers, because Redis 7.0 prints 17 digits. */
   readonly doubles?: readonly string[];
-  /** Replies with a part that depends on the moment: what is compared in their place. */
+  /** Commands whose replies depend on the current time, and a function that reduces a reply to its comparable part. */
   readonly reduced?: Readonly<Record<string, (reply: ReplyValue) => ReplyValue>>;
-  /** Walks with a cursor; the number says how many neighbours belong together. */
+  /** Cursor-based scan commands, and the number of consecutive elements that form one item. */
   readonly walks?: Readonly<Record<string, number>>;
-  /** Commands that change keys by chance: by line and our reply, what the oracle does; null: the same line. */
+  /**
+   * Commands that change keys nondeterministically. Given the command and Holdfast's reply, the function returns the
+   * equivalent command for the reference server, or null to send the same one.
+   */
   readonly replays?: Readonly<Record<string, (line: Line, ours: ReplyValue) => Replay | null>>;
-  /** Lines that show what the key holds, if it is of this family. */
+  /** Returns commands that read the full content of a key of this family's type. */
   readonly dump: (key: string) => readonly Line[];
 }

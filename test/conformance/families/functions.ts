@@ -1,11 +1,11 @@
-/** Libraries of functions, and the functions themselves. */
+/** Generates random FUNCTION and FCALL commands, including Lua library sources, for the conformance tests. */
 import { latin1, fromLatin1 } from '#base/bytes.ts';
 import { sealed } from '#node/rdb/testing/forms.ts';
 import type { Draw, Line } from '../draw.ts';
 
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'ALLOW-CROSS-SLOT-KEYS'];
 
-/** What functions do: with keys and without, right and wrong. */
+/** Function bodies, valid and invalid, with and without key access. */
 const BODIES = [
   'return 1',
   'return {keys, args}',
@@ -44,7 +44,7 @@ function firstLine(d: Draw): string {
   ]);
 }
 
-/** Some text that registers a function, or tries to. */
+/** Returns Lua code that registers a function, occasionally with invalid arguments. */
 function registration(d: Draw): string {
   const name = functionName(d);
   if (d.random.chance(0.5))
@@ -65,7 +65,7 @@ function library(d: Draw): string {
   return lines.join('\n');
 }
 
-/** What FUNCTION DUMP of Redis 7.0 gives. */
+/** Returns a payload in the FUNCTION DUMP format of Redis 7.0, occasionally truncated. */
 function payload(d: Draw): string {
   const sources = d.random.chance(0.1) ? [] : d.times(2, () => [library(d)]);
   const parts = sources.map((source) => {
@@ -104,7 +104,7 @@ function call(d: Draw): string[] {
   return [d.random.chance(0.9) ? name : name.toUpperCase(), ...d.numberedKeys(2), ...values];
 }
 
-/** A line about libraries, or one that calls a function. */
+/** Generates a FUNCTION, FCALL or FCALL_RO command. */
 export function drawFunctionLine(d: Draw): Line {
   if (d.random.chance(0.4)) return ['FUNCTION', ...subcommand(d)];
   return [d.random.chance(0.7) ? 'FCALL' : 'FCALL_RO', ...call(d)];

@@ -1,4 +1,6 @@
-/** Commands on keys of any type. */
+/**
+ * Generates random commands that apply to keys of any type (DEL, EXPIRE, RENAME and others) for the conformance tests.
+ */
 import { latin1 } from '#base/bytes.ts';
 import { payloadOf, string } from '#node/rdb/testing/forms.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
@@ -6,7 +8,7 @@ import type { Family } from './family.ts';
 
 const CONDITIONS = ['NX', 'XX', 'GT', 'LT'];
 
-/** As DUMP gives them: of each type a value, and two that are damaged. */
+/** DUMP payloads: valid values of several types, and two corrupt ones. */
 const PAYLOADS = [
   payloadOf(RDB_TYPE.string, 6, [string('12')]),
   payloadOf(RDB_TYPE.string, 9, [string('ab'.repeat(40))]),
@@ -46,7 +48,8 @@ export const generic: Family = {
     DUMP: (d) => [d.key()],
     RESTORE: (d) => [
       d.key(),
-      // beyond 64 bits with the time of day, of which a Redis makes a time that is past
+      // Truncate the TTL. Adding a huge one to the current time overflows 64 bits in Redis and gives a time in the
+      // past.
       d.random.chance(0.5) ? '0' : d.milliseconds().slice(0, 12),
       d.of(PAYLOADS),
       ...d.some(['REPLACE'], 0.7),

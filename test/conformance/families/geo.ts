@@ -1,11 +1,11 @@
 /**
- * Commands on places. STOREDIST is not among the options: the last digit of a distance depends on the library that has
- * the sine.
+ * Generates random geospatial commands for the conformance tests. STOREDIST is omitted, because the last digit of a
+ * distance depends on the math library's sine function.
  */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 
-/** The edges of the map, its middle, and places where cells of all sizes meet. */
+/** Longitudes at the edges and center of the map, and at boundaries that geohash cells of many sizes share. */
 const CORNERS = ['0', '90', '-90', '45', '-180', '180', '179.999999', '-179.999999', '11.25'];
 const HEIGHTS = ['0', '85.05112878', '-85.05112878', '42.52556439', '-70', '67', '81', '-84.9'];
 const WRONG = ['181', '-1e300', 'x', '', '90.5', 'inf', 'nan'];
@@ -13,7 +13,7 @@ const WRONG = ['181', '-1e300', 'x', '', '90.5', 'inf', 'nan'];
 function longitude(d: Draw): string {
   if (d.random.chance(0.01)) return d.of(WRONG);
   if (d.random.chance(0.1)) return d.of(CORNERS);
-  // two towns, and everywhere
+  // Pick from two small areas or from the whole map.
   const [middle, width] = d.of([
     [13, 1],
     [-122, 0.01],
@@ -41,7 +41,7 @@ function unit(d: Draw): string {
   return d.of(['m', 'km', 'ft', 'mi', 'KM', 'Mi', 'km', 'km', d.random.chance(0.1) ? 'x' : 'm']);
 }
 
-/** A length from nothing to beyond the earth. */
+/** Returns a distance from zero to more than the size of the Earth, or occasionally an invalid one. */
 function length(d: Draw): string {
   if (d.random.chance(0.05)) return d.of(['0', '-1', 'x', '', '1e9', '20038', '5000']);
   return String((d.random.uint32() / 2 ** 32) * 10 ** d.random.below(8));
@@ -67,7 +67,7 @@ function order(d: Draw): string[] {
   ];
 }
 
-/** Parts of a line in any order, now and then one too few or too many. */
+/** Shuffles the argument groups, and occasionally drops or repeats one. */
 function mixed(d: Draw, parts: readonly (readonly string[])[]): string[] {
   const rest = [...parts];
   if (d.random.chance(0.02)) rest.pop();

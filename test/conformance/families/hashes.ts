@@ -1,4 +1,4 @@
-/** Commands on hashes. */
+/** Generates random hash commands for the conformance tests. */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 

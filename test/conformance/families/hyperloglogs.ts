@@ -1,8 +1,10 @@
-/** HyperLogLogs, and their strings byte by byte. */
+/**
+ * Generates random HyperLogLog commands for the conformance tests, including GET to compare the encoding byte by byte.
+ */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 
-/** Few elements and many, so that strings are sparse for a while and then dense. */
+/** Returns few or many elements, so that values stay sparse for a while and then become dense. */
 function elements(d: Draw): string[] {
   const most = d.of([1, 1, 5, 30, 300]);
   return d.times(most, () => {
@@ -18,7 +20,7 @@ export const hyperloglogs: Family = {
     PFMERGE: (d) => d.times(4, () => [d.key()]),
     GET: (d) => [d.key()],
     PFDEBUG: (d) => [d.of(['ENCODING', 'decode', 'ENCODING', 'TODENSE', 'GETREG', 'BAD']), d.key()],
-    // now and then it is none any more, or has another count
+    // Occasionally corrupt the header or the cached cardinality.
     SETRANGE: (d) => [d.key(), d.of(['0', '3', '8', '9']), d.random.chance(0.1) ? 'x' : ''],
   },
   rare: ['PFDEBUG'],

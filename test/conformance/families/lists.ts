@@ -1,29 +1,35 @@
-/** Commands on lists. */
+/** Generates random list commands for the conformance tests. */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 
-/** Few, so that searches match; integers in and out of their canonical form; lengths at a listpack's steps. */
+/**
+ * A small set, so that searches find matches. It has canonical and non-canonical integers, and values at listpack
+ * encoding boundaries.
+ */
 const ELEMENTS = ['a', 'b', 'c', '', '1', '-1', '127', '01', '9223372036854775807', 'd'.repeat(64)];
 
 function element(d: Draw): string {
   if (d.random.chance(0.9)) return d.of(ELEMENTS);
-  // about what one node holds, and more
+  // About the size of one list node, or larger.
   if (d.random.chance(0.1)) return d.of(['x', 'yz']).repeat(1000 + d.random.below(4000));
   return d.value();
 }
 
 function elements(d: Draw): string[] {
-  // now and then enough to change the encoding
+  // Occasionally return enough elements to change the encoding.
   return d.times(d.random.chance(0.05) ? 200 : 4, () => [element(d)]);
 }
 
-/** Redis from 7.2 on takes the low 32 bits of LSET's index, so a far one may hit an element there. */
+/**
+ * Returns an index that fits in about 32 bits. Since 7.2, Redis truncates LSET's index to 32 bits, so a larger one
+ * could match an element.
+ */
 function nearIndex(d: Draw): string {
   const index = d.integer();
   return Math.abs(Number(index)) > 2 ** 31 ? '2147483647' : index;
 }
 
-/** The one count whose opposite is no 64-bit integer is refused by versions after 7.2. */
+/** Returns an LREM count other than -2^63, which versions after 7.2 refuse because its negation overflows. */
 function removalCount(d: Draw): string {
   return d.integer().replace('-9223372036854775808', '-9223372036854775807');
 }

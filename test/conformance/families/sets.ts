@@ -1,9 +1,9 @@
-/** Commands on sets. */
+/** Generates random set commands for the conformance tests. */
 import type { Draw } from '../draw.ts';
 import { bulkContent } from '../reply-parser.ts';
 import type { Family } from './family.ts';
 
-/** Integers of each width that an intset has, what only looks like one, and lengths at a listpack's limit. */
+/** Integers of each intset width, strings that only resemble integers, and strings at the listpack length limit. */
 const MEMBERS = [
   ...'0 1 2 3 -7 32767 -32769 2147483648 9223372036854775807'.split(' '),
   ...'01 +1 9223372036854775808 a b c d e'.split(' '),
@@ -14,13 +14,13 @@ const MEMBERS = [
 
 function member(d: Draw): string {
   if (d.random.chance(0.05)) return d.value();
-  // mostly integers, so that some sets stay intsets
+  // Mostly integers, so that some sets stay intsets.
   return d.random.chance(0.6) ? String(d.random.below(12)) : d.of(MEMBERS);
 }
 
 function members(d: Draw): string[] {
   if (d.random.chance(0.95)) return d.times(4, () => [member(d)]);
-  // now and then enough to change the encoding
+  // Occasionally return enough members to change the encoding.
   const from = d.random.below(100);
   const prefix = d.of(['', 'm']);
   return Array.from({ length: d.of([100, 130, 260]) }, (_, i) => `${prefix}${from + i}`);
@@ -60,7 +60,7 @@ export const sets: Family = {
   random: ['SRANDMEMBER'],
   walks: { SSCAN: 1 },
   replays: {
-    // what was taken here is taken there too
+    // Remove from the reference server the members that Holdfast popped.
     SPOP: (line, ours) => {
       const taken = (Array.isArray(ours) ? ours : [ours])
         .map((item) => (typeof item === 'string' ? bulkContent(item) : null))

@@ -1,4 +1,6 @@
-/** SORT and SORT_RO, on lists, sets and sorted sets mostly of numbers. */
+/**
+ * Generates random SORT and SORT_RO commands on mostly numeric lists, sets and sorted sets, for the conformance tests.
+ */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
 
@@ -9,8 +11,9 @@ function elements(d: Draw): string[] {
 }
 
 /**
- * Sets have no order of their own: BY without `*` is drawn where the result is sorted all the same. STORE is drawn
- * with ALPHA alone, since a Redis that has refused a number lately may refuse all (see differences.ts).
+ * Returns SORT options. Sets are unordered, so BY without `*` is generated only if the result is sorted anyway. STORE
+ * always comes with ALPHA, because Redis may refuse valid numbers shortly after it refused an invalid one (see
+ * differences.ts).
  */
 function options(d: Draw, storing: boolean): string[] {
   const out = d.some(['ASC', 'DESC', 'ALPHA'], 0.3);

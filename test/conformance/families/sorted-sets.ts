@@ -1,6 +1,6 @@
 /**
- * Commands on sorted sets. Ranges of members are meant for sorted sets of one score alone, so they have keys of
- * their own, in which every score is 0.
+ * Generates random sorted set commands for the conformance tests. Lexicographic ranges are defined only if all scores
+ * are equal, so they use separate keys in which every score is 0.
  */
 import type { Draw } from '../draw.ts';
 import type { Family } from './family.ts';
@@ -45,13 +45,13 @@ function member(d: Draw): string {
 
 function score(d: Draw): string {
   if (d.random.chance(0.6)) return String(d.random.below(10));
-  // malformed ones are at the end of the list, and should not spoil most lines
+  // The invalid scores are at the end of the list. Pick them rarely, so that most commands succeed.
   return d.random.chance(0.9) ? d.of(SCORES.slice(0, 20)) : d.of(SCORES);
 }
 
 function pairs(d: Draw): string[] {
   if (d.random.chance(0.95)) return d.times(4, () => [score(d), member(d)]);
-  // now and then enough to change the encoding
+  // Occasionally return enough members to change the encoding.
   const from = d.random.below(100);
   return Array.from({ length: d.of([100, 130, 260]) }, (_, i) => [score(d), `n${from + i}`]).flat();
 }
@@ -69,7 +69,7 @@ function limit(d: Draw, chance = 0.3): string[] {
   return ['LIMIT', d.of(['0', '1', '2', '-1', 'x', '100']), d.of(['1', '3', '-1', '0', '-5', '9'])];
 }
 
-/** Bounds, then options, of the new ZRANGE. */
+/** Returns the bounds and options of ZRANGE in its Redis 6.2 syntax. */
 function range(d: Draw, withScores: readonly string[]): string[] {
   const bounds = d.random.below(2) === 0 ? [d.integer(), d.integer()] : [];
   const by = bounds.length === 0 ? [d.of(['BYSCORE', 'byscore'])] : [];
@@ -83,7 +83,7 @@ function memberRange(d: Draw): string[] {
   return [...bounds, 'BYLEX', ...d.some(['REV'], 0.4), ...limit(d), ...d.some(WITH, 0.05)];
 }
 
-/** Keys with their number, then options of the operations. */
+/** Returns the key count, keys and options of ZUNION, ZINTER or ZDIFF. */
 function inputs(d: Draw, options: readonly string[]): string[] {
   const keys = d.numberedKeys(3);
   const out = [...keys];
@@ -180,7 +180,7 @@ export const sortedSets: Family = {
     ],
     ZDIFF: (d) => inputs(d, WITH),
     ZDIFFSTORE: (d) => [d.key(), ...inputs(d, [])],
-    // sets are inputs too
+    // Sets are also valid inputs of ZUNION, ZINTER and ZDIFF.
     SADD: (d) => [d.key(), ...members(d)],
   },
   random: ['ZRANDMEMBER'],

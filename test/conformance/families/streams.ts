@@ -1,6 +1,6 @@
 /**
- * Commands on streams. Ids are few and small, so that lines meet each other's entries; times of servers that are
- * in a reply are reduced to what they must have in common.
+ * Generates random stream commands for the conformance tests. IDs come from a small range, so that commands often refer
+ * to existing entries. Server times in replies are reduced to coarse categories before they are compared.
  */
 import type { Draw, Line } from '../draw.ts';
 import { bulkContent, type ReplyValue } from '../reply-parser.ts';
@@ -21,11 +21,11 @@ const ODD_IDS = [
 const FIELDS = ['a', 'b', 'long-field', '', '1'];
 const GROUPS = ['g', 'g', 'g', 'g', 'g', 'h', 'h', 'none'];
 const CONSUMERS = ['c1', 'c1', 'c2', 'c2', 'c3', ''];
-/** What is claimed after it was idle for so long does not depend on how fast a server is. */
+/** Minimum idle times that are either zero or huge, so that the claimed entries do not depend on a server's speed. */
 const IDLE_TIMES = ['0', '0', '0', '0', '-5', '1000000000', '1000000000', 'x'];
 const COUNTS = ['1', '2', '3', '10', '0', '-1', 'x'];
 
-/** Most entries have it: after lower ids, one with it can always be added. */
+/** The milliseconds part of most IDs. It is the highest in normal use, so XADD with it succeeds after any lower ID. */
 const LAST_MS = 40;
 
 function id(d: Draw): string {
@@ -38,7 +38,7 @@ function ids(d: Draw): string[] {
   return d.times(d.random.chance(0.1) ? 12 : 3, () => [id(d)]);
 }
 
-/** Where a range begins or ends. */
+/** Returns a range boundary. */
 function bound(d: Draw): string {
   if (d.random.chance(0.3)) return d.of(['-', '+']);
   const from = d.random.chance(0.2) ? String(d.random.below(40)) : id(d);
@@ -60,7 +60,7 @@ function trim(d: Draw): string[] {
 
 function newId(d: Draw): string {
   if (d.random.chance(0.6)) return `${LAST_MS}-*`;
-  // the highest ids end a stream
+  // Make the highest IDs rare, because no entry can be added after them.
   if (d.random.chance(0.1)) return d.of(ODD_IDS.filter((odd) => !odd.startsWith('1844')));
   if (d.random.chance(0.005)) return d.of(ODD_IDS);
   const ms = 1 + d.random.below(LAST_MS);
@@ -78,7 +78,7 @@ function count(d: Draw): string[] {
   return d.random.chance(0.4) ? ['COUNT', d.of(COUNTS)] : [];
 }
 
-/** One key or some, and an id for each. */
+/** Returns `STREAMS`, one or more keys, and an ID for each key. */
 function sources(d: Draw, special: string): string[] {
   const keys = d.random.chance(0.7) ? [d.key()] : d.times(3, () => [d.key()]);
   const after = (): string => (d.random.chance(0.6) ? special : d.of(['0', id(d), id(d)]));
@@ -124,10 +124,10 @@ function information(d: Draw): string[] {
   ]);
 }
 
-/** From here on a number is a time since the epoch, or how long ago one was. */
+/** The threshold, in ms, for a long idle time. A value more than 1000 times larger is treated as a timestamp. */
 const LONG_AGO = 1_000_000_000;
 
-/** A time, and how long something took, as far as it does not depend on the server's clock. */
+/** Reduces a timestamp or duration to a category that does not depend on the server's clock. */
 function reducedTime(value: ReplyValue): ReplyValue {
   const time = Number(String(value).slice(1));
   if (time < 0) return value;
@@ -137,10 +137,7 @@ function reducedTime(value: ReplyValue): ReplyValue {
 
 const TIMES = new Set(['idle', 'inactive', 'seen-time', 'active-time']);
 
-/**
- * Without the times in it: fields that are named so, and what stands before the number of deliveries of a pending
- * entry.
- */
+/** Reduces the times in a reply: the fields named in `TIMES`, and the value before a pending entry's delivery count. */
 function withoutTimes(value: ReplyValue): ReplyValue {
   if (!Array.isArray(value)) return value;
   const isPending =
@@ -156,8 +153,8 @@ function withoutTimes(value: ReplyValue): ReplyValue {
 const NEW_TIMES = new Set(['inactive', 'active-time']);
 
 /**
- * XINFO as 7.0 answers it: without the times when consumers got something, and without consumers that have nothing
- * pending, which it often did not make.
+ * Reduces an XINFO reply to the part that Redis 7.0 also reports. It drops `inactive` and `active-time`, and consumers
+ * without pending entries, which 7.0 often does not create.
  */
 export function infoAsIn70(value: ReplyValue): ReplyValue {
   if (!Array.isArray(value)) return reducedTime(value);
@@ -179,7 +176,7 @@ function isIdleConsumer(value: ReplyValue): boolean {
   return isConsumer && value[countAt] === ':0\r\n';
 }
 
-/** What XADD was given in place of `*` is what it made of it here. */
+/** Replaces the `*` of XADD with the ID that Holdfast generated. */
 function withGivenId(line: Line, ours: ReplyValue): { line: Line; reply: string } | null {
   const given = typeof ours === 'string' ? bulkContent(ours) : null;
   const at = line.indexOf('*');
@@ -187,7 +184,9 @@ function withGivenId(line: Line, ours: ReplyValue): { line: Line; reply: string 
   return { line: line.map((word, i) => (i === at ? given : word)), reply: String(ours) };
 }
 
-/** What is refused for what was deleted since 7.2 would change the stream in 7.0. */
+/**
+ * Sends PING instead of an XSETID below the highest deleted ID. Redis 7.2 refuses that command, but 7.0 would apply it.
+ */
 function unlessBelowDeleted(_line: Line, ours: ReplyValue): { line: Line; reply: string } | null {
   const isRefused = String(ours).endsWith('smaller than current max_deleted_entry_id\r\n');
   return isRefused ? { line: ['PING'], reply: '+PONG\r\n' } : null;
@@ -195,7 +194,7 @@ function unlessBelowDeleted(_line: Line, ours: ReplyValue): { line: Line; reply:
 
 export const streams: Family = {
   commands: {
-    // under several names, so that more is added than taken away
+    // XADD is listed under several spellings, so that more entries are added than removed.
     XADD: add,
     xadd: add,
     XAdd: add,

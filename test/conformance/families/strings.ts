@@ -1,4 +1,4 @@
-/** Commands on strings. */
+/** Generates random string commands for the conformance tests. */
 import type { Family } from './family.ts';
 
 export const strings: Family = {
