@@ -101,20 +101,20 @@ async function differences(
 const INFO_DIFFERENCES: Readonly<Record<OracleName, Readonly<Record<string, string>>>> = {
   'redis-server': {
     'new in 7.2': 'client|no-touch, client|setinfo, cluster|myshardid, waitaof',
-    'told to more nodes since 7.2':
+    'sent to more nodes since 7.2':
       'client|setname tips, config|resetstat tips, config|rewrite tips, randomkey tips, scan tips, latency|reset tips',
-    'answered while loading since 7.2': 'cluster|shards flags, cluster|slots flags',
-    'one argument more or less since 7.2':
+    'allowed while loading since 7.2': 'cluster|shards flags, cluster|slots flags',
+    'arity changed in 7.2':
       'command|getkeys arity, command|getkeysandflags arity, zrank arity, zrevrank arity',
     'no longer spread over shards, as it would not be atomic': 'msetnx tips',
-    'let into scripts since 7.2':
+    'allowed in scripts since 7.2':
       'wait flags, blpop flags, brpop flags, blmove flags, brpoplpush flags, blmpop flags, bzpopmin flags, bzpopmax flags, bzmpop flags',
   },
   'valkey-server': {
-    'answered while loading since 8.0':
+    'allowed while loading since 8.0':
       'cluster|info flags, cluster|myid flags, cluster|myshardid flags, cluster|nodes flags',
     'refused in MULTI by a flag since 8.0': 'multi flags, watch flags',
-    'says since 8.0 that it overwrites': 'sinterstore keys',
+    'flagged as overwriting since 8.0': 'sinterstore keys',
     'flagged as blocking since 8.0':
       'wait flags, wait categories, waitaof flags, waitaof categories',
   },
@@ -125,7 +125,7 @@ const DOCS_DIFFERENCES: Readonly<Record<string, string>> = {
     'bitcount arguments, client|kill arguments, hscan arguments, zscan arguments',
   'deprecated until 8.0':
     'cluster|slots doc_flags, cluster|slots deprecated_since, cluster|slots replaced_by',
-  'a mark of what is for tests': 'debug doc_flags, pfdebug doc_flags, pfselftest doc_flags',
+  'flagged as a test command': 'debug doc_flags, pfdebug doc_flags, pfselftest doc_flags',
 };
 
 function known(differing: Readonly<Record<string, string>>): ReadonlySet<string> {

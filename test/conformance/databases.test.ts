@@ -95,26 +95,26 @@ for (const [at, family] of Object.keys(FAMILIES).entries()) {
 }
 
 const SCENARIOS: Readonly<Record<string, string>> = {
-  'who waits for a key waits in his database': `0 SELECT 1 | 0 BLPOP a b 0 | 1 BLPOP a 0 | 3 SELECT 1 | 3 RPUSH a 1
+  'a client blocks on a key in its selected database': `0 SELECT 1 | 0 BLPOP a b 0 | 1 BLPOP a 0 | 3 SELECT 1 | 3 RPUSH a 1
     3 SELECT 0 | 3 RPUSH a 2 | 0 BLMOVE a b LEFT LEFT 0 | 3 RPUSH a 3 | 3 MOVE a 1 | 3 SELECT 1 | 3 KEYS *`,
-  'SWAPDB serves those who wait, in their databases': `0 BLPOP a 0 | 1 SELECT 2 | 1 BLPOP a 0 | 2 BLPOP a b 0 | 3 SELECT 5
+  'SWAPDB serves the clients that are blocked in the swapped databases': `0 BLPOP a 0 | 1 SELECT 2 | 1 BLPOP a 0 | 2 BLPOP a b 0 | 3 SELECT 5
     3 RPUSH a 1 2 3 | 3 SWAPDB 5 0 | 3 LRANGE a 0 -1 | 3 SELECT 0 | 3 LRANGE a 0 -1 | 3 SWAPDB 2 0 | 3 DBSIZE
     0 BLPOP a 0 | 3 RPUSH a 4 | 1 BLPOP b 0 | 3 SWAPDB 0 2 | 3 RPUSH b 5 | 3 SELECT 2 | 3 RPUSH b 6`,
-  'groups of streams that go with their database': `3 XADD s 1-1 a b | 3 XGROUP CREATE s g 0 | 0 XREADGROUP GROUP g c BLOCK 0 STREAMS s >
+  'blocked stream readers are handled as in Redis when a stream moves': `3 XADD s 1-1 a b | 3 XGROUP CREATE s g 0 | 0 XREADGROUP GROUP g c BLOCK 0 STREAMS s >
     0 XREADGROUP GROUP g c BLOCK 0 STREAMS s > | 1 XREAD BLOCK 0 STREAMS s $ | 3 XADD s 2-1 a b | 3 MOVE s 4`,
-  'WATCH is about a key in its database': `0 WATCH k | 3 SELECT 1 | 3 SET k 1 | 0 MULTI | 0 GET k | 0 EXEC | 0 SELECT 1 | 0 WATCH k
+  'WATCH applies to a key in the selected database': `0 WATCH k | 3 SELECT 1 | 3 SET k 1 | 0 MULTI | 0 GET k | 0 EXEC | 0 SELECT 1 | 0 WATCH k
     0 SELECT 0 | 3 SET k 2 | 0 MULTI | 0 PING | 0 EXEC | 0 WATCH k | 3 MOVE k 0 | 0 MULTI | 0 PING | 0 EXEC`,
   'SWAPDB changes watched keys that are in either database': `0 WATCH k | 1 WATCH x | 3 SELECT 1 | 3 SET k 1 | 3 SWAPDB 0 1 | 0 MULTI | 0 GET k | 0 EXEC
     1 MULTI | 1 GET k | 1 EXEC | 1 WATCH x | 3 SWAPDB 1 0 | 3 SELECT 0 | 3 SET x 1 | 1 MULTI | 1 PING | 1 EXEC
     1 WATCH k | 2 SELECT 1 | 2 WATCH none | 3 SWAPDB 3 4 | 1 MULTI | 1 PING | 1 EXEC | 3 SWAPDB 1 0 | 3 SET none 1
     2 MULTI | 2 PING | 2 EXEC`,
-  'FLUSHDB and FLUSHALL change watched keys that are there': `3 SELECT 1 | 3 SET k 1 | 0 WATCH k | 3 FLUSHDB | 0 MULTI | 0 PING | 0 EXEC | 3 SET k 1
+  'FLUSHDB and FLUSHALL change watched keys that exist': `3 SELECT 1 | 3 SET k 1 | 0 WATCH k | 3 FLUSHDB | 0 MULTI | 0 PING | 0 EXEC | 3 SET k 1
     0 SELECT 1 | 0 WATCH k | 1 WATCH k | 3 SWAPDB 7 8 | 3 FLUSHDB | 0 MULTI | 0 PING | 0 EXEC | 3 SET k 1 | 0 WATCH k | 3 FLUSHALL
     0 MULTI | 0 PING | 0 EXEC | 1 MULTI | 1 PING | 1 EXEC`,
   'events name the database': `0 CONFIG SET notify-keyspace-events KEAnm | 1 PSUBSCRIBE __key* | 0 SELECT 3 | 0 SET k v | 0 GET none
     0 MOVE k 4 | 0 SELECT 4 | 0 COPY k l DB 5 | 0 SWAPDB 5 6 | 0 SELECT 6 | 0 RENAME l m | 0 SELECT 5 | 0 RPUSH q 1 | 0 LPOP q
     0 SWAPDB 0 6 | 0 SELECT 0 | 0 DEL m | 0 CONFIG SET notify-keyspace-events ''`,
-  'tracking goes by names alone': `0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 CLIENT TRACKING ON | 0 SELECT 1 | 0 GET k | 3 SET k 1 | 3 SELECT 1 | 0 GET k
+  'client tracking ignores the database of a key': `0 CLIENT REPLY SKIP | 0 HELLO 3 | 0 CLIENT TRACKING ON | 0 SELECT 1 | 0 GET k | 3 SET k 1 | 3 SELECT 1 | 0 GET k
     3 SET k 2 | 0 CLIENT TRACKING OFF | 0 CLIENT TRACKING ON BCAST PREFIX k | 3 SET k 3 | 3 SET l 4`,
 };
 

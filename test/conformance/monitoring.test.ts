@@ -123,7 +123,7 @@ const DELETIONS: Readonly<Record<string, readonly string[]>> = {
   'a large set is replaced': ['SET', 'large', 'small'],
   'a long string is deleted': ['DEL', 'long'],
   'a long string is replaced': ['SET', 'long', 'small'],
-  'a long string ends': ['PEXPIRE', 'long', '-1'],
+  'a long string expires': ['PEXPIRE', 'long', '-1'],
   'everything is deleted': ['FLUSHALL'],
 };
 

@@ -111,7 +111,7 @@ async function walk(step: (cursor: string) => Promise<string> | string): Promise
   let cursor = '0';
   do {
     const [next, items] = parseReply(await step(cursor));
-    if (typeof next !== 'string' || !Array.isArray(items)) throw new Error('not a walk');
+    if (typeof next !== 'string' || !Array.isArray(items)) throw new Error('not a scan reply');
     [, cursor] = next.split('\r\n');
     found.push(...items.map(String));
   } while (cursor !== '0');

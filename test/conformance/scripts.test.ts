@@ -18,7 +18,7 @@ afterAll(async () => {
   for (const server of servers.values()) await server.stop();
 });
 
-const WAITING = 'commands that would wait';
+const WAITING = 'blocking commands';
 
 /** Rewrites Redis 7.0's error for a cross-slot command in a script to the 7.2 wording. */
 function as72(reply: string): string {
@@ -46,7 +46,7 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['EVALSHA', 'short', '0'],
     ['EVALSHA', 'return 1', '1'],
   ],
-  'what commands return': [
+  'command replies': [
     script("return redis.call('SET', KEYS[1], ARGV[2])"),
     script("return redis.call('INCR', KEYS[1])"),
     script("return redis.call('GET', KEYS[1])"),
@@ -90,7 +90,7 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     script("return redis.call('OBJECT', 'ENCODING', KEYS[1])"),
     script("return redis.error_reply('MINE it is')"),
   ],
-  'what is not for scripts': [
+  'commands that scripts may not call': [
     ...['MULTI', 'EXEC', 'DISCARD', 'UNWATCH', 'MONITOR', 'QUIT', 'RESET', 'SAVE', 'READONLY'].map(
       (name) => script(`return redis.call('${name}')`),
     ),
@@ -121,7 +121,7 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['EVAL_RO', "#!lua\nreturn redis.call('GET', KEYS[1])", '1', '{t}k'],
     script('#!lua flags=no-cluster\nreturn 1'),
   ],
-  'the first line': [
+  'the shebang line': [
     script('#!lua\nreturn 1'),
     script('#!lua flags=\nreturn 1'),
     script('#!lua flags=nosuch\nreturn 1'),
@@ -131,7 +131,7 @@ const LINES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     script('#!lua\n\nerror("in line 3")'),
     script('#!lua\nreturn redis.call("NOSUCH")'),
   ],
-  'keys that were not named': [
+  'undeclared keys': [
     ['EVAL', "return redis.call('GET', '{t}k')", '0'],
     ['EVAL', "return redis.call('MGET', '{t}k', '{u}k')", '0'],
     ['EVAL', "#!lua\nredis.call('GET', '{t}k') return redis.call('GET', '{u}k')", '0'],

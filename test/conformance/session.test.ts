@@ -167,15 +167,15 @@ test('transactions: scripted flows over three connections', async () => {
 
 /** Scenarios with an expiring key. `k` exists at the start, and `PASS` waits until it has expired. */
 const EXPIRING: Readonly<Record<string, string>> = {
-  'dead when EXEC comes': '0 WATCH k | PASS',
-  'dead, and found so by others': '0 WATCH k | PASS | 1 GET k',
-  'dead and flushed': '0 WATCH k | PASS | 1 FLUSHALL',
-  'dead and made anew': '0 WATCH k | PASS | 1 SET k v',
-  'dead when it was watched': 'PASS | 0 WATCH k',
-  'dead when it was watched, and found so by others': 'PASS | 0 WATCH k | 1 GET k',
-  'dead when it was watched, and flushed': 'PASS | 0 WATCH k | 1 FLUSHALL',
-  'dead when it was watched, and made anew': 'PASS | 0 WATCH k | 1 SET k v',
-  'made to die while it is watched': '0 WATCH new | 1 SET new v PX 1 | PASS',
+  'expired at EXEC': '0 WATCH k | PASS',
+  'expired and read by another client': '0 WATCH k | PASS | 1 GET k',
+  'expired and flushed': '0 WATCH k | PASS | 1 FLUSHALL',
+  'expired and recreated': '0 WATCH k | PASS | 1 SET k v',
+  'expired before WATCH': 'PASS | 0 WATCH k',
+  'expired before WATCH and read by another client': 'PASS | 0 WATCH k | 1 GET k',
+  'expired before WATCH and flushed': 'PASS | 0 WATCH k | 1 FLUSHALL',
+  'expired before WATCH and recreated': 'PASS | 0 WATCH k | 1 SET k v',
+  'created and expired after WATCH': '0 WATCH new | 1 SET new v PX 1 | PASS',
 };
 
 for (const [name, flow] of Object.entries(EXPIRING)) {

@@ -31,19 +31,20 @@ async function open(oracle: OracleName, protocol: 2 | 3): Promise<SideBySide> {
 }
 
 const SCENARIOS: Readonly<Record<string, string>> = {
-  'who waits longest is served first': `0 BLPOP {t}a 0 | 1 BRPOP {t}a 0 | 2 BLPOP {t}a 0 | 3 RPUSH {t}a 1 2
+  'the client that blocked first is served first': `0 BLPOP {t}a 0 | 1 BRPOP {t}a 0 | 2 BLPOP {t}a 0 | 3 RPUSH {t}a 1 2
     3 RPUSH {t}a 3 4 | 3 LRANGE {t}a 0 -1`,
-  'keys are served in the order in which they were made': `0 BLPOP {t}a 0 | 1 BLPOP {t}b 0 | 3 MULTI | 3 RPUSH {t}b 1
+  'keys are served in creation order': `0 BLPOP {t}a 0 | 1 BLPOP {t}b 0 | 3 MULTI | 3 RPUSH {t}b 1
     3 RPUSH {t}a 2 | 3 EXEC`,
-  'one that moves feeds another': `0 BLMOVE {t}a {t}b LEFT RIGHT 0 | 1 BLMOVE {t}b {t}c LEFT LEFT 0 | 2 BLPOP {t}c 0
+  'a BLMOVE wakes the next blocked client': `0 BLMOVE {t}a {t}b LEFT RIGHT 0 | 1 BLMOVE {t}b {t}c LEFT LEFT 0 | 2 BLPOP {t}c 0
     3 RPUSH {t}a x | 3 EXISTS {t}a {t}b {t}c`,
-  'two that move in a circle': `0 BRPOPLPUSH {t}a {t}b 0 | 1 BRPOPLPUSH {t}b {t}a 0 | 3 RPUSH {t}a x | 3 LRANGE {t}a 0 -1`,
-  'within one list': '0 BLMOVE {t}a {t}a LEFT RIGHT 0 | 3 RPUSH {t}a x y | 3 LRANGE {t}a 0 -1',
+  'two blocking moves form a cycle': `0 BRPOPLPUSH {t}a {t}b 0 | 1 BRPOPLPUSH {t}b {t}a 0 | 3 RPUSH {t}a x | 3 LRANGE {t}a 0 -1`,
+  'BLMOVE within one list':
+    '0 BLMOVE {t}a {t}a LEFT RIGHT 0 | 3 RPUSH {t}a x y | 3 LRANGE {t}a 0 -1',
   'a destination of another type': `3 SET {t}b v | 0 BLMOVE {t}a {t}b LEFT RIGHT 0 | 1 BLPOP {t}a 0 | 3 RPUSH {t}a x
     3 EXISTS {t}a`,
-  'what is deleted in the same EXEC serves nobody': `0 BLPOP {t}a 0 | 3 MULTI | 3 RPUSH {t}a x | 3 DEL {t}a | 3 EXEC
+  'a key deleted in the same EXEC wakes no client': `0 BLPOP {t}a 0 | 3 MULTI | 3 RPUSH {t}a x | 3 DEL {t}a | 3 EXEC
     3 MULTI | 3 RPUSH {t}a x | 3 DEL {t}a | 3 SET {t}a v | 3 EXEC | 3 DEL {t}a | 3 RPUSH {t}a y`,
-  'lists that come by other ways': `0 BLPOP {t}a 0 | 3 RPUSH {t}b 3 1 2 | 3 RENAME {t}b {t}a | 3 LRANGE {t}a 0 -1 | 3 DEL {t}a
+  'lists created by RENAME, SORT, COPY and LMOVE': `0 BLPOP {t}a 0 | 3 RPUSH {t}b 3 1 2 | 3 RENAME {t}b {t}a | 3 LRANGE {t}a 0 -1 | 3 DEL {t}a
     0 BLPOP {t}a 0 | 3 RPUSH {t}b 3 1 2 | 3 SORT {t}b STORE {t}a | 3 LRANGE {t}a 0 -1 | 3 DEL {t}a | 0 BLPOP {t}a 0
     3 COPY {t}b {t}a | 3 DEL {t}a | 0 BLPOP {t}a 0 | 3 LMOVE {t}b {t}a LEFT LEFT | 0 BLPOP {t}a 0 | 3 RPOPLPUSH {t}b {t}a`,
   'many elements': `0 BLMPOP 0 2 {t}a {t}b LEFT COUNT 2 | 1 BLMPOP 0 1 {t}b RIGHT | 3 RPUSH {t}b 1 2 3 4
@@ -53,11 +54,11 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     3 ZUNIONSTORE {t}c 1 {t}d | 0 BZPOPMIN {t}c 0 | 3 ZRANGESTORE {t}c {t}d 0 -1`,
   'a key of another type': `0 BLPOP {t}a 0 | 1 BZPOPMIN {t}a 0 | 3 SET {t}a v | 3 DEL {t}a | 3 ZADD {t}a 1 m | 3 RPUSH {t}a x
     1 SADD {t}a m | 1 BLPOP {t}b {t}a 0 | 1 BLPOP {t}a {t}b 0 | 1 BLMOVE {t}a {t}b LEFT LEFT 0 | 1 BZPOPMIN {t}a 0`,
-  'in EXEC nobody waits': `0 MULTI | 0 BLPOP {t}a 0 | 0 BLMOVE {t}a {t}b LEFT LEFT 0 | 0 BRPOPLPUSH {t}a {t}b 0
+  'commands in EXEC do not block': `0 MULTI | 0 BLPOP {t}a 0 | 0 BLMOVE {t}a {t}b LEFT LEFT 0 | 0 BRPOPLPUSH {t}a {t}b 0
     0 BLMPOP 0 1 {t}a LEFT | 0 BZPOPMIN {t}a 0 | 0 BZMPOP 0 1 {t}a MIN | 0 RPUSH {t}a 1 | 0 BLPOP {t}a 0 | 0 EXEC`,
   timeouts: `0 BLPOP {t}a -1 | 0 BLPOP {t}a x | 0 BLPOP {t}a -inf | 0 BLPOP {t}a 9e15
     1 BLPOP {t}a 0x10 | 0 BLMOVE {t}a {t}b LEFT UP x | 3 BLMOVE {t}a {t}b LEFT LEFT x`,
-  'arguments in the order in which they are judged': `0 BLMPOP x 0 {t}a LEFT | 0 BLMPOP x 1 {t}a UP | 0 BLMPOP x 1 {t}a LEFT
+  'the order of argument validation': `0 BLMPOP x 0 {t}a LEFT | 0 BLMPOP x 1 {t}a UP | 0 BLMPOP x 1 {t}a LEFT
     0 BLMPOP x 1 {t}a LEFT COUNT 0 | 0 BLMPOP -1 1 {t}a LEFT COUNT 1 COUNT | 0 BZMPOP x 0 {t}a MIN | 0 BZMPOP x 1 {t}a UP
     0 BZMPOP -1 1 {t}a MIN | 0 BLPOP {t}a | 0 BLMPOP 0 5 {t}a LEFT | 0 SET {t}a v | 0 BLPOP {t}a x | 0 BLPOP {t}a -1`,
   'CLIENT UNBLOCK': `0 BLPOP {t}a 0 | 1 BLMOVE {t}a {t}b LEFT LEFT 0 | 2 BZMPOP 0 1 {t}a MIN | 3 CLIENT UNBLOCK #0
@@ -66,7 +67,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     3 LRANGE {t}a 0 -1 | 3 EXEC | 3 LRANGE {t}a 0 -1 | 0 PING`,
   'CLIENT UNBLOCK in EXEC': `0 BLPOP {t}a 0 | 1 BLPOP {t}a 0 | 3 MULTI | 3 LLEN {t}a | 3 CLIENT UNBLOCK #0 ERROR
     3 CLIENT UNBLOCK #1 | 3 CLIENT UNBLOCK #1 | 3 LLEN {t}a | 3 EXEC | 0 PING | 1 PING`,
-  'what was sent behind a command that waits': `0 BLPOP {t}a 0 | 0 PING | 0 BLPOP {t}a 0 | 0 PING | 3 RPUSH {t}a x | 3 RPUSH {t}a y
+  'commands pipelined after a blocking command': `0 BLPOP {t}a 0 | 0 PING | 0 BLPOP {t}a 0 | 0 PING | 3 RPUSH {t}a x | 3 RPUSH {t}a y
     0 RPUSH {t}a z | 0 BLPOP {t}a 0`,
   'CLIENT REPLY':
     '0 CLIENT REPLY OFF | 0 BLPOP {t}a 0 | 3 RPUSH {t}a x | 0 CLIENT REPLY ON | 0 BLPOP {t}a 0 | 3 RPUSH {t}a y',
@@ -74,7 +75,8 @@ const SCENARIOS: Readonly<Record<string, string>> = {
 
 /** Redis 7.0 treats very large timeouts as negative. */
 const SINCE_72 = {
-  'far timeouts': '0 BLPOP {t}a inf | 0 BLPOP {t}a 1e18 | 0 BLPOP {t}a 1e400 | 0 BLPOP {t}a -1e400',
+  'very large timeouts':
+    '0 BLPOP {t}a inf | 0 BLPOP {t}a 1e18 | 0 BLPOP {t}a 1e400 | 0 BLPOP {t}a -1e400',
 };
 
 for (const oracle of ORACLES) {
