@@ -58,15 +58,15 @@ const GROUPS: readonly Group[] = [
 const PEERS: readonly Program[] = ['redis-server', 'valkey-server'];
 
 const HELP = `npm run bench [-- OPTIONS CASE…]
-  CASE             GROUP:CASE or a beginning of it: throughput:get, memory; none: what is usual of all
-  --full           also the unusual cases (all commands × pipelines × sizes × connections)
-  --rounds N       runs of each case, 3; the median counts
-  --seconds N      length of a run, 2
-  --minutes N      length of a long run (soak), 1
-  --scale F        factor of numbers of keys and items, 1
-  --unpinned       servers and load generator share all processors
-  --directory DIR  where servers keep their files; the system's temporary folder
-  --list           names the cases
+  CASE             GROUP:CASE or a prefix, such as throughput:get or memory (default: each group's default cases)
+  --full           include the non-default cases (all commands × pipelines × sizes × connections)
+  --rounds N       runs of each case; the median is reported (default 3)
+  --seconds N      duration of a run (default 2)
+  --minutes N      duration of a soak run (default 1)
+  --scale F        multiplier for key and item counts (default 1)
+  --unpinned       let the servers and the load generator share all CPUs
+  --directory DIR  folder for the servers' files (default: the system's temporary folder)
+  --list           list the cases
 `;
 
 const { values, positionals } = parseArgs({

@@ -42,7 +42,17 @@ async function run({ settings, directory, peers }: GroupContext): Promise<string
       await server.stop();
     }
   }
-  const head = ['', 'seconds', 'size', 'MB/s', 'memory', 'write p99, ms', 'longest', 'before', ''];
+  const head = [
+    '',
+    'seconds',
+    'size',
+    'MB/s',
+    'memory',
+    'write p99, ms',
+    'longest',
+    'p99 before',
+    'longest before',
+  ];
   return (
     `${keys.toLocaleString('en')} keys with ${VALUE.length}-byte values and ${WRITERS} concurrent writers. Memory is the ` +
     `peak of the backup job, or the copy-on-write size of the fork.\n\n${table(head, rows)}`

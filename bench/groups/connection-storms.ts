@@ -21,7 +21,7 @@ const SPARE_CONNECTIONS = 100;
 const HEAD = [
   '',
   'until all are served, s',
-  'a second',
+  'ops/s',
   'p99, ms',
   'CPU, µs',
   'until all are closed, s',

@@ -67,7 +67,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   } finally {
     await server.stop();
   }
-  const head = ['', 'a second', 'p50 ms', 'p99 ms', 'CPU µs, primary', 'CPU µs, replica'];
+  const head = ['', 'ops/s', 'p50 ms', 'p99 ms', 'CPU µs, primary', 'CPU µs, replica'];
   return `${CONNECTIONS} connections, ${VALUE_BYTES}-byte values, sync durability; CPU time is per command.\n\n${table(head, rows)}`;
 }
 

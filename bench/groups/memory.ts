@@ -116,7 +116,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
     ]);
   }
   const [ours, ...theirs] = kinds.map(({ title }) => title);
-  const head = ['bytes per item', ours, ...theirs.flatMap((title) => [title, 'ours ÷ it'])];
+  const head = ['bytes per item', ours, ...theirs.flatMap((title) => [title, 'Holdfast ÷ this'])];
   return `Growth of resident memory per item, with the memory before the load in parentheses. Each case uses a fresh process.\n\n${table(head, rows)}`;
 }
 

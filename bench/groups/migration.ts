@@ -95,10 +95,10 @@ const HEAD = [
   'cut-over, median ms',
   'longest',
   'write p99 before, ms',
-  'meanwhile',
+  'during',
   'ratio',
   'longest write before, ms',
-  'meanwhile',
+  'during',
 ];
 
 export const moves: Group = { name: 'moves', usual: [], all: Object.keys(CASES), run };

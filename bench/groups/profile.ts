@@ -112,7 +112,7 @@ async function profileOne(
   return [
     title,
     `${facts.join('; ')}.`,
-    shareTable('room', byRoom(profile)),
+    shareTable('module', byRoom(profile)),
     shareTable('function', byFunction(profile).slice(0, FUNCTIONS)),
   ].join('\n\n');
 }

@@ -27,8 +27,8 @@ const NAMES = Object.keys(SUBSCRIBERS);
 const CONNECTIONS = 11_000;
 
 const RATIOS: readonly Ratio[] = [
-  { heading: 'ours ÷ Redis', ours: OURS, theirs: 'Redis, no persistence' },
-  { heading: 'ours ÷ Valkey', ours: OURS, theirs: 'Valkey, no persistence' },
+  { heading: 'Holdfast ÷ Redis', ours: OURS, theirs: 'Redis, no persistence' },
+  { heading: 'Holdfast ÷ Valkey', ours: OURS, theirs: 'Valkey, no persistence' },
 ];
 
 export const pubsub: Group = { name: 'pubsub', usual: NAMES, all: NAMES, run };

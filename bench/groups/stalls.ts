@@ -29,9 +29,9 @@ async function run(context: GroupContext): Promise<string> {
       'insert',
       'churn',
       'maintenance',
-      'walk',
+      'scan',
       'any, wall clock',
-      'walks',
+      'scans',
       'ops/s',
     ];
     parts.push('The keyspace alone, longest iteration in ms of CPU:', table(head, alone));

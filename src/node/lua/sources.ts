@@ -40,7 +40,8 @@ export async function findSources(wanted: Sums, folder: string): Promise<Map<str
     }
   }
   throw new Error(
-    `Could not fetch Redis ${RELEASE}, which contains the Lua sources. ${troubles.join('\n')}\n`,
+    `Could not fetch Redis ${RELEASE}, which contains the Lua sources. ${troubles.join('\n')}\n` +
+      'Set HOLDFAST_REDIS_SOURCE to the path or URL of its .tar.gz.',
   );
 }
 
