@@ -85,7 +85,7 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #entrance: Entrance;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
-  /** Connections without a hello yet, with the target that was dialled. */
+  /** Connections without a hello yet, with the target that was dialed. */
   readonly #greeting = new Map<Link, Target | null>();
   readonly #targets = new Map<string, Target>();
   readonly #refusedAtMs = new Map<string, number>();
