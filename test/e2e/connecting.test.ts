@@ -54,7 +54,7 @@ test('README: the instructions create a cluster and write a key', async () => {
 
 test("the chart's notes create a cluster and write a key", async () => {
   const notes = await run('helm', ['get', 'notes', RELEASE, '--namespace', SYSTEM_NAMESPACE]);
-  const [, lines = ''] = /first key in it:\n\n((?: {2}.*\n)+)/.exec(notes) ?? [];
+  const [, lines = ''] = /and write a key:\n\n((?: {2}.*\n)+)/.exec(notes) ?? [];
   expect(await terminal.paste(lines.replaceAll(/^ {2}/gm, ''))).toMatch(/^OK$/m);
 });
 

@@ -172,7 +172,7 @@ test('while one member is drained, neither an eviction nor a command can stop a 
     await expect(evict('shop-0001-002')).rejects.toThrow('disruption budget');
     for (const verb of ['restart', 'rebuild']) {
       await expect(holdfast(verb, 'shop', 'shop-0001-002', '--yes')).rejects.toThrow(
-        'cannot spare shop-0001-002 now; not healthy: shop-0001-l01',
+        'cannot safely stop shop-0001-002 now; not healthy: shop-0001-l01',
       );
     }
   } finally {
