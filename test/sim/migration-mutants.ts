@@ -81,7 +81,7 @@ export const MOVING_MUTANTS: readonly Mutant[] = [
   mutant(
     'writes that were held back for too long go on without a verdict',
     DEPARTURE,
-    'this.#giveUp(`shard ${to} took too long to take over`);',
+    'this.#giveUp(`timed out waiting for shard ${to} to take over the slots`);',
     'this.holds = false;',
   ),
   mutant(

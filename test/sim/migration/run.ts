@@ -131,7 +131,10 @@ class MovingRun {
     this.moments = new MovingMoments(this.cluster);
     this.moments.onFrame = (frame) => {
       // Report this now. Otherwise a successful retry of the migration would hide it.
-      if (frame.type === 'refused' && frame.reason.includes('not those that were sent')) {
+      if (
+        frame.type === 'refused' &&
+        frame.reason.includes('do not match the keys on the source shard')
+      ) {
         this.owners.faults.push(`move ${frame.number} of ${frame.from}: ${frame.reason}`);
       }
     };
