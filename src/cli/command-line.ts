@@ -1,4 +1,4 @@
-/** The words of the command line: every verb, and what `holdfast VERB …` means by it. */
+/** The table of subcommands, and the parser that maps a command line to one of them. */
 import { parseArgs } from 'node:util';
 import { applyNow } from './commands/apply-now.ts';
 import { backup } from './commands/backup.ts';
@@ -62,18 +62,18 @@ export type CommandLine =
       readonly operands: readonly string[];
     };
 
-/** Throws a {@link UsageError} for a verb that there is none of, and for an option that it does not take. */
+/** Throws a {@link UsageError} for an unknown subcommand, or for a flag that the subcommand does not accept. */
 export function readCommandLine(args: readonly string[]): CommandLine {
   const { values, positionals } = parse(args);
   if (values['version'] === true) return { wants: 'version' };
   const [name, ...operands] = positionals;
   if (values['help'] === true || name === undefined) return { wants: 'help' };
   const named = VERBS.get(name);
-  if (named === undefined) throw new UsageError(`there is no command ${name}`);
+  if (named === undefined) throw new UsageError(`unknown command ${name}`);
   const verb = formOf(named, Object.keys(values), operands);
-  const where = verb === named ? '' : ' on this machine';
+  const where = verb === named ? '' : ' in local mode';
   const refused = Object.keys(values).find((option) => !(option in verb.options));
-  if (refused !== undefined) throw new UsageError(`${name}${where} takes no --${refused}`);
+  if (refused !== undefined) throw new UsageError(`${name}${where} does not accept --${refused}`);
   return { wants: verb, options: values, operands };
 }
 
@@ -85,7 +85,7 @@ function formOf(verb: Verb, options: readonly string[], operands: readonly strin
   return operands.length >= leastOperands || options.some(isOnlyHere) ? here : verb;
 }
 
-/** Options may stand before the verb, so those of all verbs are known here. */
+/** Flags may precede the subcommand, so the parser accepts the flags of all subcommands. */
 function parse(args: readonly string[]) {
   const ofVerbs = [...VERBS.values()].map(optionsOf);
   const options = Object.assign(

@@ -1,6 +1,6 @@
 /**
- * Commands to the operator: an annotation on the MemoryCluster, `<argument>@<token>`, carried out once. What came
- * of it stands in status.commands.
+ * Requests an operation from the operator by annotating the MemoryCluster with `<argument>@<token>`. The operator runs
+ * it once and reports the result in `status.commands`.
  */
 import { createInterface } from 'node:readline/promises';
 import { PATCH } from '#kube/client.ts';
@@ -19,12 +19,12 @@ export const COMMAND_OPTIONS = {
 
 const LOOK_EVERY_MS = 500;
 const PATIENCE_MS = 120_000;
-/** For each member of a command that the operator has taken up. */
+/** The time allowed for each member after the operator has started the operation. */
 const MEMBER_PATIENCE_MS = 600_000;
 
 type CommandName = (typeof COMMANDS)[number];
 
-/** Gives the command, waits for its end unless told not to, and prints how it went: `done`, in words. */
+/** Requests the operation and, without `--no-wait`, prints the result. `done` has a message for each success result. */
 export async function giveCommand(
   kube: Kube,
   cluster: KubeObject,
@@ -40,16 +40,16 @@ export async function giveCommand(
   if (wantsJson(options)) writeJson(run);
   else {
     const refusedMs = numberAt(run, 'refusedWriteMs');
-    const refused = refusedMs === 0 ? '' : `; writes were refused for ${seconds(refusedMs)}`;
-    process.stdout.write(`${done[result] ?? `it ended with ${result}`}${refused}\n`);
+    const refused = refusedMs === 0 ? '' : `; writes were unavailable for ${seconds(refusedMs)}`;
+    process.stdout.write(`${done[result] ?? `${name} failed: ${result}`}${refused}\n`);
   }
   if (done[result] === undefined) process.exitCode = EXIT.failed;
 }
 
 /**
- * Gives a command that takes members away for a while. True when it is done, false when that is not waited for.
+ * Requests a restart or a rebuild. Returns true when it is complete, or false at once with `--no-wait`.
  *
- * @param onProgress told who is not back yet
+ * @param onProgress receives the members that are not back yet.
  */
 export async function giveOrder(
   kube: Kube,
@@ -68,13 +68,13 @@ export async function giveOrder(
   return true;
 }
 
-/** The members that are `asked` for, or all. */
+/** Validates the member names in `asked`. Returns all members if `asked` is empty. */
 export function chooseMembers(cluster: KubeObject, asked: readonly string[]): readonly string[] {
   const known = listAt(cluster, 'status', 'shards').flatMap(memberNames);
   const unknown = asked.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     throw new UsageError(
-      `${cluster.metadata.name} has no member ${unknown}, but ${known.join(', ')}`,
+      `${cluster.metadata.name} has no member ${unknown}; its members are ${known.join(', ')}`,
     );
   }
   return known.filter((name) => asked.length === 0 || asked.includes(name));
@@ -84,7 +84,7 @@ function memberNames(holder: unknown): readonly string[] {
   return listAt(holder, 'members').map((member) => stringAt(member, 'name'));
 }
 
-/** Resolves to the token to wait for; to null with `--no-wait`. */
+/** Returns the token that identifies the request, or null with `--no-wait`. */
 async function annotate(
   kube: Kube,
   cluster: KubeObject,
@@ -94,7 +94,9 @@ async function annotate(
 ): Promise<string | null> {
   const { name: clusterName, namespace = kube.namespace } = cluster.metadata;
   if (fieldAt(cluster, 'spec', 'paused') === true) {
-    throw new VerbError(`${clusterName} is paused: the operator takes no commands for it`);
+    throw new VerbError(
+      `${clusterName} is paused, so the operator ignores requests: set spec.paused to false`,
+    );
   }
   const asJson = wantsJson(options);
   const token = Date.now().toString(36);
@@ -106,7 +108,7 @@ async function annotate(
   });
   if (options['no-wait'] !== true) return token;
   if (asJson) writeJson({ name, token });
-  else process.stdout.write(`the operator was told; status.commands will say how it went\n`);
+  else process.stdout.write(`${name} requested; the result will appear in status.commands\n`);
   return null;
 }
 
@@ -135,19 +137,19 @@ async function outcome(
   }
   throw new VerbError(
     leftCount > 0
-      ? `no member has come back in ${seconds(MEMBER_PATIENCE_MS)}, and the operator goes on: see ${programName()} status ${cluster}`
-      : `nothing has come of it in ${seconds(PATIENCE_MS)}: see ${programName()} status ${cluster}, and that the operator runs`,
+      ? `no member of ${cluster} came back within ${seconds(MEMBER_PATIENCE_MS)}, but the ${name} continues; for details, run ${programName()} status ${cluster}`
+      : `the operator reported no result within ${seconds(PATIENCE_MS)}: check that it is running; for details, run ${programName()} status ${cluster}`,
   );
 }
 
-/** Asks before something that clients notice; without a terminal `--yes` has to say it. */
+/** Asks for confirmation before an operation that affects clients. Without a terminal, `--yes` is required. */
 export async function confirm(question: string, options: GivenOptions): Promise<void> {
   if (options['yes'] === true) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
-    throw new UsageError(`${question} Without a terminal say so with --yes`);
+    throw new UsageError(`${question} Pass --yes to confirm without a terminal.`);
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal.question(`${question} Go on? [y/N] `);
+  const answer = await terminal.question(`${question} Continue? [y/N] `);
   terminal.close();
-  if (!/^y(?:es)?$/i.test(answer.trim())) throw new VerbError('nothing was done');
+  if (!/^y(?:es)?$/i.test(answer.trim())) throw new VerbError('canceled; nothing was changed');
 }

@@ -1,4 +1,4 @@
-/** Verbs that change something: they ask before, tell the operator, and wait for the end. */
+/** Tests the subcommands that ask for confirmation, request an operation from the operator and wait for it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { applyNow } from './commands/apply-now.ts';
 import { failover } from './commands/failover.ts';
@@ -18,7 +18,7 @@ afterEach(async () => {
   await kube.stop();
 });
 
-/** Carries out the command of that name as the operator does, when somebody looks for its end. */
+/** Simulates the operator: reports the result of the named operation when the cluster is next polled. */
 function operatorAnswers(name: string, run: object): void {
   kube.refuse = ({ method }) => {
     const cluster = kube.server.object(`${CLUSTERS}/shop`);
@@ -32,28 +32,30 @@ function operatorAnswers(name: string, run: object): void {
   };
 }
 
-test('failover tells the operator once, waits for it and says for how long writes were refused', async () => {
+test('failover sends one request, waits for it and reports how long writes were unavailable', async () => {
   operatorAnswers('failover', { result: 'Done', refusedWriteMs: 61 });
   const { stdout, exitCode } = await kube.run(failover, ['shop', '0001'], { yes: true });
-  expect(stdout).toBe('shop-0001-001 has handed over; writes were refused for 61 ms\n');
+  expect(stdout).toBe(
+    'a replica has taken over from shop-0001-001; writes were unavailable for 61 ms\n',
+  );
   expect(exitCode).toBe(0);
   const { annotations = {} } = kube.server.object(`${CLUSTERS}/shop`)?.metadata ?? {};
   expect(annotations['holdfast.dev/failover']).toMatch(/^0001@\w+$/);
 });
 
-test('a result that means a failure is exit code 1; with nothing to apply all is well', async () => {
+test('apply-now exits with 0 if there is nothing to apply, and with 1 if it fails', async () => {
   operatorAnswers('apply-now', { result: 'NothingToApply' });
   const { stdout, exitCode } = await kube.run(applyNow, ['shop'], { yes: true });
-  expect(stdout).toContain('there is nothing to apply');
+  expect(stdout).toContain('nothing to apply');
   expect(exitCode).toBe(0);
   operatorAnswers('apply-now', { result: 'Refused' });
   expect(await kube.run(applyNow, ['shop'], { yes: true })).toMatchObject({
-    stdout: 'it ended with Refused\n',
+    stdout: 'apply-now failed: Refused\n',
     exitCode: 1,
   });
 });
 
-test('--no-wait ends when the operator was told', async () => {
+test('--no-wait returns as soon as the request is stored', async () => {
   const options = { yes: true, 'no-wait': true, output: 'json' };
   const { stdout } = await kube.run(failover, ['shop', 'shop-0001-002'], options);
   const { token } = JSON.parse(stdout) as { token: string };
@@ -63,19 +65,20 @@ test('--no-wait ends when the operator was told', async () => {
 });
 
 test.each([
-  [failover, ['shop', '0001'], 'Without a terminal say so with --yes'],
-  [failover, ['shop', '0002'], 'has no shard or data member 0002, but 0001, shop-0001-001'],
-  [failover, ['shop', 'shop-0001-001'], 'shop-0001-001 is the primary already'],
-  [restart, ['shop'], 'Without a terminal say so with --yes'],
-  [restart, ['shop', 'x'], 'shop has no member x, but shop-0001-001'],
-  [rebuild, ['shop', 'x'], 'shop has no member x, but shop-0001-001'],
-])(
-  '%# what cannot be meant, and what nobody agreed to, changes nothing',
-  async (verb, operands, words) => {
-    await expect(kube.run(verb, operands)).rejects.toThrow(words);
-    expect(kube.server.requests.filter(({ method }) => method !== 'GET')).toEqual([]);
-  },
-);
+  [failover, ['shop', '0001'], 'Pass --yes to confirm without a terminal'],
+  [
+    failover,
+    ['shop', '0002'],
+    'has no shard or data member 0002; choose one of 0001, shop-0001-001',
+  ],
+  [failover, ['shop', 'shop-0001-001'], 'shop-0001-001 is already the primary'],
+  [restart, ['shop'], 'Pass --yes to confirm without a terminal'],
+  [restart, ['shop', 'x'], 'shop has no member x; its members are shop-0001-001'],
+  [rebuild, ['shop', 'x'], 'shop has no member x; its members are shop-0001-001'],
+])('%# an invalid or unconfirmed request changes nothing', async (verb, operands, words) => {
+  await expect(kube.run(verb, operands)).rejects.toThrow(words);
+  expect(kube.server.requests.filter(({ method }) => method !== 'GET')).toEqual([]);
+});
 
 function annotation(name: string): string {
   return (
@@ -83,7 +86,7 @@ function annotation(name: string): string {
   );
 }
 
-test('restart tells of each member that the operator has brought back', async () => {
+test('restart reports each member when it is back', async () => {
   const members = ['shop-0001-l01', 'shop-0001-002', 'shop-0001-001'].map((name) => ({ name }));
   kube.refuse = () => {
     if (annotation('restart') === '') return null;
@@ -101,7 +104,7 @@ test('restart tells of each member that the operator has brought back', async ()
   );
 });
 
-test('restart orders the members that are named, and no others', async () => {
+test('restart requests only the named members', async () => {
   operatorAnswers('restart', { result: 'Done' });
   const restarted = ['shop-0001-002', 'shop-0001-l01'];
   const { stdout } = await kube.run(restart, ['shop', ...restarted], { yes: true, output: 'json' });
@@ -109,14 +112,14 @@ test('restart orders the members that are named, and no others', async () => {
   expect(annotation('restart')).toMatch(/^shop-0001-002,shop-0001-l01@\w+$/);
 });
 
-test('rebuild tells the operator, and waits until the member is back', async () => {
+test('rebuild sends the request and waits until the member is back', async () => {
   operatorAnswers('rebuild', { result: 'Done' });
   const { stdout } = await kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
-  expect(stdout).toContain('shop-0001-002 is back with a new disk');
+  expect(stdout).toContain('shop-0001-002 is back with a new volume');
   expect(annotation('rebuild')).toMatch(/^shop-0001-002@\w+$/);
 });
 
-test('a rebuild that is refused fails with the words of the operator', async () => {
+test('a refused rebuild fails with the message from the operator', async () => {
   operatorAnswers('rebuild', { result: 'Refused: shard 0001 cannot spare shop-0001-002 now' });
   const run = kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
   await expect(run).rejects.toThrow('cannot spare shop-0001-002 now');

@@ -26,7 +26,7 @@ test.each([
   [['failover', 'shop', ''], '0001\nshop-0001-001\nshop-0001-002\nshop-0001-l01\n:4\n'],
   [['failover', 'shop', '--no'], '--no-wait\n:4\n'],
   [['local', 'x'], ':0\n'],
-])('behind %j it suggests %j', async (words, said) => {
+])('after %j, completion suggests %j', async (words, said) => {
   const verb = {
     ...completion,
     run: () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]),
@@ -34,7 +34,7 @@ test.each([
   expect((await kube.run(verb, [])).stdout).toBe(said);
 });
 
-test('without an answer of Kubernetes it suggests nothing', async () => {
+test('completion suggests nothing if Kubernetes is unreachable', async () => {
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   await complete(VERBS, ['--kubeconfig', `${kube.folder}/none`, 'failover', '']);
   expect(write.mock.calls).toEqual([[':4\n']]);

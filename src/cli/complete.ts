@@ -1,7 +1,7 @@
 /**
- * Completion of command lines. kubectl asks `kubectl_complete-holdfast` with the words so far; what
- * `holdfast completion` prints has bash and zsh ask `holdfast __complete` the same. The answer is a suggestion a line,
- * and at last `:4`, or `:0` where files may follow.
+ * Shell completion. kubectl runs `kubectl_complete-holdfast` with the arguments typed so far, and the bash and zsh
+ * scripts run `holdfast __complete` in the same way. The output has one suggestion per line. The last line is `:0` if
+ * the shell should also complete file names, and `:4` otherwise.
  */
 import { parseArgs } from 'node:util';
 import { listAt, stringAt } from '#kube/object.ts';
@@ -11,18 +11,18 @@ import { whyNotRestorable } from './words/progress.ts';
 
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_holdfast() {
-  local said
-  said=$(holdfast __complete "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
-  COMPREPLY=($(compgen -W "$(grep -v '^:' <<<"$said")" -- "\${COMP_WORDS[COMP_CWORD]}"))
+  local reply
+  reply=$(holdfast __complete "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+  COMPREPLY=($(compgen -W "$(grep -v '^:' <<<"$reply")" -- "\${COMP_WORDS[COMP_CWORD]}"))
 }
 complete -o default -F _holdfast holdfast
 `,
   zsh: `#compdef holdfast
 _holdfast() {
-  local -a said
-  said=("\${(@f)$(holdfast __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
-  compadd -- \${said:#:*}
-  [[ \${said[-1]} == :4 ]] || _files
+  local -a output
+  output=("\${(@f)$(holdfast __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+  compadd -- \${output:#:*}
+  [[ \${output[-1]} == :4 ]] || _files
 }
 compdef _holdfast holdfast
 `,
@@ -36,14 +36,14 @@ export const completion: Verb = {
   run(_, [shell = '', ...others]) {
     const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
     if (script === undefined || others.length > 0) {
-      return Promise.reject(new UsageError('completion needs the name of a shell: bash or zsh'));
+      return Promise.reject(new UsageError('completion requires a shell name: bash or zsh'));
     }
     process.stdout.write(script);
     return Promise.resolve();
   },
 };
 
-/** @param words the last one is being written, and may be '' */
+/** @param words the arguments so far. The last one is being completed and may be ''. */
 export async function complete(
   verbs: ReadonlyMap<string, Verb>,
   words: readonly string[],
@@ -59,7 +59,7 @@ export async function complete(
       : word.startsWith('-')
         ? Object.keys(optionsOf(verb)).map((option) => `--${option}`)
         : isOfKube
-          ? // what cannot be asked for is not suggested
+          ? // If the Kubernetes request fails, suggest nothing.
             await names(verb, given, options).catch(() => [])
           : [];
   const fitting = suggestions.filter((one) => one.startsWith(word));
@@ -81,7 +81,7 @@ function parsed(
   return { options: values, operands: positionals };
 }
 
-/** Snapshots or clusters; behind a cluster its shards and members, as far as the verb takes them. */
+/** Suggests Snapshots or clusters, and after a cluster its shards and members, according to the synopsis. */
 async function names(
   { synopsis }: Verb,
   given: readonly string[],
@@ -89,7 +89,7 @@ async function names(
 ): Promise<string[]> {
   let found: string[] = [];
   await withKube(options, async (kube) => {
-    // an option whose value is still to come is read as a flag
+    // A flag whose value is still missing is parsed as a boolean.
     const isModel = options['like'] === true;
     if (synopsis.includes('SNAPSHOT') && given.length === 0 && !isModel) {
       const { items } = await kube.client.list('Snapshot', kube.namespace);

@@ -1,6 +1,6 @@
 /**
- * The way of a verb to Kubernetes: with the kubeconfig, context and namespace that kubectl would take, and with errors
- * in words. The client's package is large, so it is loaded only by who needs it.
+ * Connects a subcommand to Kubernetes with the same kubeconfig, context and namespace as kubectl. The client package is
+ * large, so it is loaded on demand.
  */
 import type { ParseArgsOptionsConfig } from 'node:util';
 import type { KubeClient } from '#kube/client.ts';
@@ -30,7 +30,7 @@ export interface Kube {
   readonly server: string;
 }
 
-/** Runs `work` with a client, and says in words what Kubernetes refused it. */
+/** Runs `work` with a client, and converts its errors to messages and exit codes. */
 export async function withKube(
   options: GivenOptions,
   work: (kube: Kube) => Promise<void>,
@@ -56,31 +56,31 @@ export async function withKube(
   }
 }
 
-/** Codes of node:net, node:tls and node:dns that say that nobody was reached. */
+/** Error codes of node:net, node:tls and node:dns that mean the connection failed. */
 const UNREACHED =
   /^(?:E(?:CONN|HOST|NET|TIMEDOUT|NOTFOUND|AI_AGAIN|PROTO|PIPE)|CERT_|ERR_TLS|ERR_SSL|UNABLE_TO|SELF_SIGNED|DEPTH_ZERO)/;
 
-/** What `error` means for who asked; null when it is none of Kubernetes. */
+/** Describes a failed Kubernetes request. Returns null for any other error. */
 export function wordsOf(error: unknown, server: string): string | null {
   if (error instanceof ApiError) return refusalText(error);
-  if (error instanceof DeadlineError) return `${server} does not answer: ${error.message}`;
+  if (error instanceof DeadlineError) return `${server} did not respond: ${error.message}`;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return UNREACHED.test(code) ? `${server} is not reached: ${errorMessage(error)}` : null;
+  return UNREACHED.test(code) ? `cannot reach ${server}: ${errorMessage(error)}` : null;
 }
 
-/** All MemoryClusters of `namespace`; of every one when it is ''. */
+/** Lists the MemoryClusters in `namespace`, or in all namespaces if it is ''. */
 export async function clustersIn({ client }: Kube, namespace: string): Promise<KubeObject[]> {
   try {
     return [...(await client.list('MemoryCluster', namespace)).items];
   } catch (error) {
     if (!isNotFound(error)) throw error;
     const message =
-      'Holdfast is not installed in this Kubernetes: it does not know the kind MemoryCluster. The chart brings it.';
+      'Holdfast is not installed in this Kubernetes cluster: the MemoryCluster CRD is missing. Install the Helm chart.';
     throw new VerbError(message, EXIT.unknown);
   }
 }
 
-/** The MemoryCluster of that name, or an error that says which ones there are. */
+/** Returns the named MemoryCluster. If it does not exist, the error lists the alternatives. */
 export async function findCluster(kube: Kube, name: string): Promise<KubeObject> {
   const { client, namespace } = kube;
   try {
@@ -95,15 +95,15 @@ export async function findCluster(kube: Kube, name: string): Promise<KubeObject>
     .map(({ metadata }) => metadata.namespace ?? '');
   const hint =
     places.length > 0
-      ? `it is in namespace ${places.join(', ')}: add --namespace`
+      ? `it exists in namespace ${places.join(', ')}: set --namespace`
       : there.length > 0
-        ? `there are: ${there.join(', ')}`
-        : 'there is none at all';
-  const message = `there is no MemoryCluster ${name} in namespace ${namespace}; ${hint}`;
+        ? `available clusters: ${there.join(', ')}`
+        : 'the namespace has no clusters';
+  const message = `MemoryCluster ${name} not found in namespace ${namespace}; ${hint}`;
   throw new VerbError(message, EXIT.unknown);
 }
 
-/** Never changes an object that is there. */
+/** Creates the object. It never modifies an existing object with the same name. */
 export async function createNew({ client }: Kube, object: KubeObject): Promise<KubeObject> {
   try {
     return await client.create(object, 'holdfast-cli');
@@ -113,12 +113,10 @@ export async function createNew({ client }: Kube, object: KubeObject): Promise<K
 }
 
 export function nameTaken(kind: string, name: string): VerbError {
-  return new VerbError(
-    `there is a ${kind} ${name} already, which stays as it is: choose another name`,
-  );
+  return new VerbError(`${kind} ${name} already exists and was not changed: choose another name`);
 }
 
-/** What `read` gives, or null and a line in `hidden` where it may not be read. */
+/** Returns the result of `read`. If the Kubernetes request fails, returns null and adds the reason to `hidden`. */
 export async function ifAllowed<T>(
   what: string,
   hidden: string[],
@@ -135,7 +133,7 @@ export async function ifAllowed<T>(
   }
 }
 
-/** Do people read what is written, or a program? */
+/** Returns true for `-o json`, and rejects any other output format. */
 export function wantsJson({ output }: GivenOptions): boolean {
   if (output === undefined) return false;
   if (output === 'json') return true;
@@ -146,10 +144,10 @@ export function writeJson(value: unknown): void {
   process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** The one operand of a verb that takes a cluster. */
+/** Returns the only operand, which is a cluster name. */
 export function oneCluster(verb: string, operands: readonly string[]): string {
   const [name, ...others] = operands;
-  if (name === undefined) throw new UsageError(`${verb} needs the name of a cluster`);
-  if (others.length > 0) throw new UsageError(`${verb} takes one cluster`);
+  if (name === undefined) throw new UsageError(`${verb} requires a cluster name`);
+  if (others.length > 0) throw new UsageError(`${verb} accepts only one cluster name`);
   return name;
 }

@@ -1,4 +1,4 @@
-/** Verbs that only look: users, top, logs. */
+/** Tests the read-only subcommands `users`, `top` and `logs`. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { logs } from './commands/logs.ts';
 import { CLUSTERS, Kubernetes, withCondition } from './testing/kubernetes.ts';
@@ -17,10 +17,10 @@ afterEach(async () => {
   await kube.stop();
 });
 
-test('users says that an open cluster lets everybody do everything', async () => {
+test('users reports that an open cluster gives every client full access', async () => {
   kube.putCluster();
   const { stdout, exitCode } = await kube.run(users, ['shop']);
-  expect(stdout).toContain('shop ACL open-access is in force\neverybody may do everything');
+  expect(stdout).toContain('shop ACL open-access is applied\nevery client has full access');
   expect(exitCode).toBe(0);
 });
 
@@ -37,7 +37,7 @@ function putUser(name: string, ready: string, message: string, passwordCount: nu
   });
 }
 
-test('users names what each may do, and which Secret is missing', async () => {
+test('users lists the permissions of each user and names a missing Secret', async () => {
   const cluster = kube.putCluster({}, (status) =>
     withCondition(status, 'ACLSynced', 'False', 'ACLNotReady', 'users that cannot be used: second'),
   );
@@ -51,17 +51,17 @@ test('users names what each may do, and which Secret is missing', async () => {
     spec: { userNames: ['first', 'second', 'default'] },
   });
   const { stdout, exitCode } = await kube.run(users, ['shop']);
-  expect(stdout).toBe(`shop ACL staff is not in force as it stands
-USER     STATE      PASSWORDS  MAY
+  expect(stdout).toBe(`shop ACL staff is not fully applied
+USER     STATE      PASSWORDS  ACCESS
 first    ready      1 of 1     on ~* +@read
 second   not ready  0 of 1     there is no Secret second
-default  off                   clients have to say who they are: there is no User default
+default  off                   User default does not exist: clients must log in with a user name
 users that cannot be used: second
 `);
   expect(exitCode).toBe(1);
 });
 
-test('top counts commands and syncs between two looks', async () => {
+test('top counts commands and syncs between two scrapes', async () => {
   kube.putCluster();
   const text = (commands: number): string =>
     `holdfast_role{role="primary"} 1\nholdfast_commands_total{command="get"} ${commands}\n` +
@@ -95,7 +95,7 @@ test('top counts commands and syncs between two looks', async () => {
 const line = (second: number, fields: object): string =>
   JSON.stringify({ level: 30, time: `2026-01-01T00:00:0${second}.000Z`, ...fields });
 
-test('logs are merged by time and readable; with -o json they are as they were', async () => {
+test('logs are merged by time and formatted, or printed unchanged with -o json', async () => {
   kube.putCluster();
   kube.logs.set(
     'shop-0001-001-0',
@@ -114,5 +114,5 @@ test('logs are merged by time and readable; with -o json they are as they were',
 `);
   const { stdout } = await kube.run(logs, ['shop', 'shop-0001-002'], { output: 'json' });
   expect(stdout).toBe(kube.logs.get('shop-0001-002-0'));
-  await expect(kube.run(logs, ['shop', 'x'])).rejects.toThrow('shop has no pod of a member x');
+  await expect(kube.run(logs, ['shop', 'x'])).rejects.toThrow('shop has no pod for member x');
 });

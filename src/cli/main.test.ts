@@ -28,7 +28,7 @@ test('without a verb, and with --help, it says how it is used', () => {
   expect(holdfast('local', '--help').stdout).toBe(stdout);
 });
 
-test('--version says which one it is, whatever else is said', () => {
+test('--version prints the version, even after a subcommand', () => {
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
     readonly version: string;
   };
@@ -37,30 +37,33 @@ test('--version says which one it is, whatever else is said', () => {
 });
 
 test.each([
-  [['serve'], 'there is no command serve'],
-  [['local'], 'local needs at least one manifest'],
+  [['serve'], 'unknown command serve'],
+  [['local'], 'local requires at least one manifest'],
   [['local', 'x.yaml', '--base-port', '80'], '--base-port 80 must be 1024 to 65535'],
   [['local', '--test-commands', '--shards', '0'], '--shards 0 must be 1 to 100'],
-  [['local', 'x.yaml', '--shards', '2'], '--shards goes without a manifest'],
-  [['local', 'x.yaml', '--plain'], '--plain goes without a manifest'],
-  [['local', '--test-commands', '--plain', '--shards', '2'], '--plain means one shard'],
-  [['quickstart', 'x.yaml'], 'quickstart takes no manifest'],
-  [['--data', 'x', 'quickstart'], 'quickstart takes no --data'],
+  [['local', 'x.yaml', '--shards', '2'], '--shards cannot be used with a manifest'],
+  [['local', 'x.yaml', '--plain'], '--plain cannot be used with a manifest'],
+  [
+    ['local', '--test-commands', '--plain', '--shards', '2'],
+    '--plain cannot be used with --shards',
+  ],
+  [['quickstart', 'x.yaml'], 'quickstart accepts no arguments'],
+  [['--data', 'x', 'quickstart'], 'quickstart does not accept --data'],
   [['local', '--fast'], "Unknown option '--fast'"],
-])('%j is refused with exit code 2, in words', (args, message) => {
+])('%j is rejected with a message and exit code 2', (args, message) => {
   const { status, stdout, stderr } = holdfast(...args);
   expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
   expect(stderr).toContain(`holdfast: ${message}`);
   expect(stderr).toContain('Usage: ');
 });
 
-test('what is wrong with a manifest is said without a stack, with exit code 1', () => {
+test('a manifest error is printed without a stack trace, with exit code 1', () => {
   const { status, stderr } = holdfast('local', join(temporaryFolder(), 'none.yaml'));
   expect(status).toBe(1);
   expect(stderr).toMatch(/^.*none\.yaml: ENOENT.*\n$/);
 });
 
-test('local --once starts what the manifest says, tells where, and stops', {
+test('local --once starts the cluster, prints its address and stops', {
   timeout: 180_000,
 }, async () => {
   const [{ client: base }] = await choosePorts(['data', 'data', 'log'], 0);
@@ -74,7 +77,7 @@ test('local --once starts what the manifest says, tells where, and stops', {
   };
   writeFileSync(manifest, JSON.stringify(object));
   const data = join(folder, 'data');
-  // an option may stand before the verb
+  // A flag may precede the subcommand.
   const said = holdfast('--once', 'local', manifest, '--data', data, '--base-port', String(base));
   expect(said.stdout).toContain(`127.0.0.1:${base}`);
   expect(said.stdout).toContain(`redis-cli -c -p ${base} --tls --cacert ${data}/shop/ca.crt`);

@@ -1,4 +1,4 @@
-/** The command line, `holdfast VERB …`: finds the verb, runs it, and says what was wrong in words and as exit code. */
+/** The entry point of `holdfast`: runs the subcommand and converts errors to messages and exit codes. */
 import { readFileSync } from 'node:fs';
 import { LocalClusterError } from '#local/cluster.ts';
 import { DamagedFileError } from '#local/files.ts';
@@ -22,7 +22,7 @@ function version(): string {
   return version;
 }
 
-/** Errors that say all that there is to say. */
+/** Returns true for expected errors, which are printed without a stack trace. */
 function isForPeople(error: unknown): error is Error {
   return (
     error instanceof ManifestError ||
@@ -30,7 +30,7 @@ function isForPeople(error: unknown): error is Error {
     error instanceof DamagedFileError ||
     error instanceof LocalClusterError ||
     error instanceof BackupError ||
-    // the system's word on a file, such as a folder that may not be written; it names the path
+    // A file system error, such as an unwritable folder. Its message includes the path.
     (error instanceof Error && 'syscall' in error && 'path' in error)
   );
 }

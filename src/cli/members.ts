@@ -1,4 +1,4 @@
-/** The members of a cluster as Kubernetes has them: their pods, and the figures that they serve to Prometheus. */
+/** Reads the pods of a cluster's members and their Prometheus metrics through the Kubernetes API. */
 import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -6,7 +6,7 @@ import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
 import { ifAllowed, type Kube } from './kube.ts';
 import { figuresOf, type MemberFigures } from './words/metrics.ts';
 
-/** Pods by the name of their member; null, and a line in `hidden`, where they may not be listed. */
+/** Returns the pods by member name. If they cannot be listed, returns null and adds the reason to `hidden`. */
 export async function podsOf(
   { client }: Kube,
   namespace: string,
@@ -27,11 +27,11 @@ export async function podsOf(
   );
 }
 
-/** As many are asked at once. */
+/** The maximum number of members that are scraped concurrently. */
 const AT_ONCE = 20;
 const DEADLINE_MS = 5000;
 
-/** What the members say of themselves, by name, through the API server; those that do not answer are left out. */
+/** Scrapes the members through the API server's proxy. The result omits members that do not respond. */
 export async function figuresOfMembers(
   kube: Kube,
   pods: ReadonlyMap<string, KubeObject>,
@@ -50,7 +50,7 @@ export async function figuresOfMembers(
   return found;
 }
 
-/** Who does not run cannot be asked; why, its pod says. */
+/** Returns false if the pod is unscheduled, waiting or terminating, so that a request cannot succeed. */
 export function mayAnswer(pod: KubeObject): boolean {
   const [container] = listAt(pod, 'status', 'containerStatuses');
   const hasNoNode = listAt(pod, 'status', 'conditions').some(

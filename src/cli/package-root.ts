@@ -1,4 +1,4 @@
-/** The folder of package.json. This file is two folders below it, both in the sources and in a build. */
+/** The folder that contains package.json. This file is two levels below it, in both the sources and the build. */
 import { join } from 'node:path';
 
 export const PACKAGE_ROOT = join(import.meta.dirname, '../..');

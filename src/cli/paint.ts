@@ -1,4 +1,4 @@
-/** Colours, where standard output is a terminal and nobody has set NO_COLOR. */
+/** Terminal colors. They apply only if standard output is a terminal and `NO_COLOR` is not set. */
 import { styleText } from 'node:util';
 import type { Paint } from './words/paint.ts';
 

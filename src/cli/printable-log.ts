@@ -2,7 +2,7 @@
 import { printable, printableLines } from '#base/printable.ts';
 import type { LogLine } from './words/log.ts';
 
-/** The line with every string escaped. Only a stack trace keeps its line feeds. */
+/** Returns the line with every string escaped. Only a stack trace keeps its line feeds. */
 export function printableLog({ time, member, raw, fields }: LogLine): LogLine {
   return {
     time: printable(time),

@@ -33,7 +33,7 @@ async function start(
   return cluster;
 }
 
-/** What the pasted line answers when `command` is typed after it, and `password` where it asks for one. */
+/** Runs the printed line with `command` appended and `password` on standard input. Returns its output. */
 async function paste(line: string, command: string, password = ''): Promise<string> {
   const shell = spawn('sh', ['-c', `${line} ${command} 2>&1`], { cwd: '/' });
   shell.stdin.end(`${password}\n`);
@@ -79,7 +79,7 @@ spec: {aclName: people, numReplicasPerShard: 0}
 `;
 
 test(
-  'the printed line lets every kind of user in, with TLS and a folder that needs quotes',
+  'the printed command logs in every kind of user, with TLS and a folder name that needs quoting',
   SLOW,
   async () => {
     const { endpoints, clusterMode, ca, caFile, users } = await start(USERS);
@@ -97,35 +97,39 @@ test(
     expect(redisCli({ endpoints, clusterMode, ca, caFile, users })).not.toContain('--user');
     const off = users.map((user) => ({ ...user, on: false }));
     expect(redisCli({ endpoints, clusterMode, ca, caFile, users: off })).toMatch(
-      /^nobody can log in/,
+      /^no client can log in/,
     );
   },
 );
 
-test('without users and TLS the printed line needs neither', SLOW, async () => {
+test('the printed command has no login or TLS flags if the cluster needs none', SLOW, async () => {
   const shop = await start(manifest('{tlsEnabled: false, numReplicasPerShard: 0}'));
   const line = redisCli(shop);
   expect(line).toBe(`redis-cli -c -p ${shop.endpoints[0].port}`);
   expect(await paste(line, 'SET greeting hello')).toBe('OK\n');
 });
 
-test('without cluster mode the line has no -c, and any keys go together', SLOW, async () => {
-  const spec = '{clusterMode: false, tlsEnabled: false, numReplicasPerShard: 0}';
-  const shop = await start(manifest(spec));
-  const line = redisCli(shop);
-  expect(line).toBe(`redis-cli -p ${shop.endpoints[0].port}`);
-  expect(await paste(line, 'MSET a 1 b 2 c 3')).toBe('OK\n');
-  expect(await paste(line, 'INFO server')).toContain('redis_mode:standalone');
-  // keys of other databases are not lost from sight without a word when cluster mode is turned on
-  expect(await paste(line, '-n 3 SET a 1')).toBe('OK\n');
-  await shop.stop();
-  const events: ClusterEvent[] = [];
-  await start(manifest('{tlsEnabled: false, numReplicasPerShard: 0}'), (event) =>
-    events.push(event),
-  );
-  const message = expect.stringMatching(/^databases 1 to 15 have 1 keys/) as string;
-  expect(events).toContainEqual({ type: 'refused', message });
-});
+test(
+  'in standalone mode the command has no -c, and multi-key commands accept any keys',
+  SLOW,
+  async () => {
+    const spec = '{clusterMode: false, tlsEnabled: false, numReplicasPerShard: 0}';
+    const shop = await start(manifest(spec));
+    const line = redisCli(shop);
+    expect(line).toBe(`redis-cli -p ${shop.endpoints[0].port}`);
+    expect(await paste(line, 'MSET a 1 b 2 c 3')).toBe('OK\n');
+    expect(await paste(line, 'INFO server')).toContain('redis_mode:standalone');
+    // Enabling cluster mode must report the keys in other databases instead of silently hiding them.
+    expect(await paste(line, '-n 3 SET a 1')).toBe('OK\n');
+    await shop.stop();
+    const events: ClusterEvent[] = [];
+    await start(manifest('{tlsEnabled: false, numReplicasPerShard: 0}'), (event) =>
+      events.push(event),
+    );
+    const message = expect.stringMatching(/^databases 1 to 15 have 1 keys/) as string;
+    expect(events).toContainEqual({ type: 'refused', message });
+  },
+);
 
 function manifest(spec: string): string {
   return `apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}\nspec: ${spec}`;

@@ -1,12 +1,12 @@
 /**
- * The line that people paste into a shell to reach a cluster. It works as it is printed, in any folder, and holds
- * no password: redis-cli asks for it.
+ * Builds the redis-cli command that local mode prints for connecting to a cluster. The command works from any folder
+ * and contains no password: redis-cli prompts for it.
  */
 import { resolve } from 'node:path';
 import { DEFAULT_USER } from '#node/acl/users.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 
-/** How to connect with redis-cli, as who can: `default` before others. */
+/** Logs in as `default` if that user is enabled, and otherwise as the first enabled user. */
 export function redisCli({
   endpoints,
   clusterMode,
@@ -17,17 +17,17 @@ export function redisCli({
   const admitted = users.filter(({ on }) => on);
   const user = admitted.find(({ name }) => name === DEFAULT_USER) ?? admitted.at(0);
   if (user === undefined)
-    return 'nobody can log in: the ACL has no User whose access string says on';
+    return 'no client can log in: the ACL has no User with "on" in its access string';
   const words = ['redis-cli', ...(clusterMode ? ['-c'] : []), '-p', String(endpoints[0].port)];
   if (ca !== null) words.push('--tls', '--cacert', resolve(caFile));
   if (user.name !== DEFAULT_USER) words.push('--user', user.name);
   if (!user.noPassword) words.push('--askpass');
-  // redis-cli says who it is only together with a password; any will do
+  // redis-cli sends the user name only with a password. A user without a password accepts any.
   else if (user.name !== DEFAULT_USER) words.push('--pass', '', '--no-auth-warning');
   return words.map(quoted).join(' ');
 }
 
-/** A word for a POSIX shell. */
+/** Quotes an argument for a POSIX shell. */
 function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,4 +1,4 @@
-/** What people read while a local cluster runs. */
+/** Formats the events and addresses of a local cluster for the terminal, and handles Ctrl-C. */
 import { totalsOf } from '#backup/catalog/manifest.ts';
 import type { ListedBackup } from '#backup/catalog/task.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
@@ -6,15 +6,15 @@ import { LOOPBACK, portsOf } from '#local/ports.ts';
 import { size } from './words/amounts.ts';
 
 const MEMBERSHIP = {
-  joined: 'joins its shard with an empty disk',
-  learns: 'gets the log',
-  votes: 'has the log and votes',
-  removed: 'has taken the place of its old disk',
+  joined: 'is joining its shard with an empty disk',
+  learns: 'is receiving the log as a learner',
+  votes: 'has caught up and is now a voter',
+  removed: 'has replaced its previous identity in the shard',
   left: 'has left its shard',
-  'set-aside': 'was removed from its shard; it sets its log aside and starts anew',
+  'set-aside': 'was removed from its shard; it archives its log and restarts empty',
 } as const;
 
-/** One line about an event, or null when it is not worth one. */
+/** Formats an event as one line. Returns null for events that are not shown. */
 export function eventLine(event: ClusterEvent): string | null {
   switch (event.type) {
     case 'started':
@@ -27,17 +27,17 @@ export function eventLine(event: ClusterEvent): string | null {
     case 'formed':
       return `shard ${event.shard} is formed`;
     case 'retired':
-      return `shard ${event.shard} has given all its slots away, and goes`;
+      return `shard ${event.shard} has no slots left and is being removed`;
     case 'resharding':
       return event.slotsToGo === 0
-        ? 'all slots are where they should be'
-        : `${event.slotsToGo} slots have yet to go to other shards`;
+        ? 'resharding is complete'
+        : `${event.slotsToGo} slots remain to be migrated`;
     case 'gone':
-      return `${event.name} is gone${event.data === '' ? '' : `; its data stays in ${event.data}`}`;
+      return `${event.name} was removed${event.data === '' ? '' : `; its data is kept in ${event.data}`}`;
     case 'settled':
-      return 'shards and members are as asked for';
+      return 'shards and members match the manifest';
     case 'disk-gone':
-      return `the data directory of ${event.name} is gone; it starts again with an empty one`;
+      return `the data directory of ${event.name} was deleted; restarting it with an empty one`;
     case 'stuck':
       return `${event.name} is stuck: it failed its liveness probe`;
     case 'damaged':
@@ -48,36 +48,36 @@ export function eventLine(event: ClusterEvent): string | null {
       if (event.restartInMs === null) return null;
       const how =
         event.signal === null
-          ? `ended with exit code ${event.code ?? 'unknown'} (see ${event.logFile})`
-          : `was ended by ${event.signal}`;
-      return `${event.name} ${how}; starting it again in ${seconds(event.restartInMs)}`;
+          ? `exited with code ${event.code ?? 'unknown'} (see ${event.logFile})`
+          : `was killed by ${event.signal}`;
+      return `${event.name} ${how}; restarting it in ${seconds(event.restartInMs)}`;
     }
     default:
       return null;
   }
 }
 
-/** Name, role and address of every member, as a table. */
+/** Formats the name, role and address of every member as a table. */
 export async function memberLines(cluster: LocalCluster): Promise<string[]> {
   const members = cluster.members();
   const width = Math.max(...members.map(({ name }) => name.length));
   return await Promise.all(
     members.map(async ({ name, kind, ports }) => {
       const status = await cluster.statusOf(name).catch(() => null);
-      const role = status?.damage ? 'damaged' : (status?.role ?? 'not answering');
+      const role = status?.damage ? 'damaged' : (status?.role ?? 'not responding');
       const address = kind === 'data' ? `127.0.0.1:${ports.client}` : '';
       return `${name.padEnd(width)}  ${role.padEnd(8)}  ${address}`.trimEnd();
     }),
   );
 }
 
-/** Where its ports are, as a range. */
+/** Formats the range of ports that the cluster uses. */
 export function portsLine(cluster: LocalCluster): string {
   const ports = portsOf(cluster.members().map((member) => member.ports));
-  return `ports ${ports[0]} to ${ports.at(-1)} of ${LOOPBACK}`;
+  return `ports ${ports[0]} to ${ports.at(-1)} on ${LOOPBACK}`;
 }
 
-/** Where clients of Sentinel ask, and by which name; null where there are several primaries. */
+/** Formats the Sentinel addresses and the master name. Returns null if the cluster has several shards. */
 export function sentinelLine(cluster: LocalCluster): string | null {
   const members = cluster.members().filter(({ ports }) => ports.sentinel !== 0);
   if (new Set(members.map(({ shard }) => shard)).size !== 1) return null;
@@ -85,18 +85,18 @@ export function sentinelLine(cluster: LocalCluster): string | null {
   return `Sentinel ${addresses.join(', ')}, master name ${cluster.name}`;
 }
 
-/** `1.2 s`, `85 ms`. */
+/** Formats a duration, such as `1.2 s` or `85 ms`. */
 export function seconds(ms: number): string {
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-/** Where a backup is, and what is in it. */
+/** Formats the manifest path, completion time, key count and size of a backup. */
 export function backupLine({ object, manifest: { parts, completedAt } }: ListedBackup): string {
   const { records, sizeBytes } = totalsOf(parts);
   return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}`;
 }
 
-/** Resolves at the first SIGINT, SIGTERM or SIGHUP. From the second on they end the process at once. */
+/** Resolves on the first SIGINT, SIGTERM or SIGHUP. A second signal exits the process immediately. */
 export function untilInterrupted(): Promise<'interrupted'> {
   return new Promise((resolve) => {
     let count = 0;

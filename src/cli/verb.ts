@@ -1,4 +1,4 @@
-/** What `holdfast` can do: each verb is one word of the command line, in a file of its own. */
+/** Defines the interface of a `holdfast` subcommand, the exit codes, and the errors that map to them. */
 import type { ParseArgsOptionsConfig } from 'node:util';
 
 export interface Verb {
@@ -12,37 +12,37 @@ export interface Verb {
   run(options: GivenOptions, operands: readonly string[]): Promise<void>;
 }
 
-/** Those of both its forms. */
+/** Returns the flags of both forms of a subcommand. */
 export function optionsOf({ options, local }: Verb): ParseArgsOptionsConfig {
   return { ...options, ...local?.verb.options };
 }
 
-/** As it was typed: who has only the plugin has no `holdfast`. */
+/** Returns the name that the user typed. With only the kubectl plugin installed, `holdfast` is not on the PATH. */
 export function programName(): string {
   return process.env['HOLDFAST_CALLED'] ?? 'holdfast';
 }
 
-/** By name, of those that the verb has. */
+/** The parsed flags, by long name. */
 export type GivenOptions = Readonly<Record<string, OptionValue | OptionValue[] | undefined>>;
 type OptionValue = string | boolean;
 
-/** Exit codes, which scripts go by. */
+/** Exit codes. Scripts depend on these values. */
 export const EXIT = {
   fine: 0,
-  /** It was done and went wrong, or what was asked about is not well. */
+  /** The operation failed, or the inspected object is unhealthy. */
   failed: 1,
-  /** A wrong command line. */
+  /** The command line is invalid. */
   usage: 2,
-  /** Nothing was found out: no access, no such object, a right that is missing. */
+  /** The state is unknown: Kubernetes is unreachable, the object does not exist, or a permission is missing. */
   unknown: 3,
 } as const;
 
-/** A wrong command line. */
+/** An invalid command line. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** The message says all that there is to say. */
+/** An expected failure, which is printed without a stack trace. */
 export class VerbError extends Error {
   override readonly name = 'VerbError';
   readonly exitCode: number;

@@ -1,4 +1,4 @@
-/** Waits for what the operator makes of a new object, and tells each step on stderr. It deletes nothing. */
+/** Waits for a new Snapshot or MemoryCluster to become ready and prints its progress. It never deletes the object. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -12,26 +12,27 @@ export const WAIT_OPTIONS = {
 } as const;
 
 const LOOK_EVERY_MS = 500;
-/** Much that is in the way goes by itself within this time. */
+/** Many blockers clear without intervention within this time. */
 const STUCK_PATIENCE_MS = 120_000;
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
 
 export interface Waiting {
-  /** null: not at all. */
+  /** Null with `--no-wait`. */
   readonly timeoutMs: number | null;
   readonly asJson: boolean;
 }
 
-/** To be read before anything is made, so that a wrong command line makes nothing. */
+/** Call this before creating an object, so that an invalid command line creates nothing. */
 export function readWaiting(options: GivenOptions): Waiting {
   const given = String(options['timeout'] ?? '1h');
   const [, amount, unit] = /^([1-9]\d*)([smh])$/.exec(given) ?? [];
-  if (unit === undefined) throw new UsageError(`--timeout ${given} must be as 90s, 10m or 2h`);
+  if (unit === undefined)
+    throw new UsageError(`--timeout ${given} must be a duration such as 90s, 10m or 2h`);
   const timeoutMs = options['no-wait'] === true ? null : Number(amount) * UNITS_MS[unit];
   return { timeoutMs, asJson: wantsJson(options) };
 }
 
-/** Prints how it ended; for programs the object as it was last seen, also when it went wrong. */
+/** Prints the outcome. With `-o json`, prints the last observed object, even after a failure. */
 export async function follow(
   { client, namespace }: Kube,
   kind: 'Snapshot' | 'MemoryCluster',
@@ -41,10 +42,10 @@ export async function follow(
 ): Promise<void> {
   const { name, uid } = made.metadata;
   const what = `${kind} ${name}`;
-  const see = `see kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
+  const see = `check it with kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
   if (timeoutMs === null) {
     if (asJson) writeJson(made);
-    else process.stdout.write(`${what} was created: ${see}\n`);
+    else process.stdout.write(`${what} was created; ${see}\n`);
     return;
   }
   let movedMs = performance.now();
@@ -64,7 +65,9 @@ export async function follow(
       if (asJson) writeJson(object);
       if (state === 'failed') throw new VerbError(`${what}: ${words}`);
       if (state !== 'done') {
-        throw new VerbError(`${what} is not ready: ${words}\nit stays, and may still be: ${see}`);
+        throw new VerbError(
+          `${what} is not ready: ${words}\nIt was not deleted and may still become ready; ${see}`,
+        );
       }
       if (!asJson) process.stdout.write(`${what}: ${words}\n`);
       return;

@@ -1,4 +1,4 @@
-/** `holdfast apply-now`: what waits for the maintenance window of a cluster begins at once. */
+/** `holdfast apply-now`: applies pending updates without waiting for the maintenance window. */
 import { COMMAND_OPTIONS, confirm, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
 import type { Verb } from '#cli/verb.ts';
@@ -13,11 +13,11 @@ restarted one after the other, while the cluster serves. status says how far tha
     const name = oneCluster('apply-now', operands);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
-      await confirm(`The members of ${name} will be restarted one after the other.`, options);
+      await confirm(`The members of ${name} will be restarted one at a time.`, options);
       await giveCommand(kube, cluster, 'apply-now', '', options, {
-        Done: 'the members are being restarted one after the other',
+        Done: 'the members are being restarted one at a time',
         NothingToApply:
-          'there is nothing to apply: no change waits, and the cluster has the newest image or one of its own',
+          'nothing to apply: no change is pending, and the cluster has the newest image or sets its own',
       });
     });
   },

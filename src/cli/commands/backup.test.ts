@@ -1,4 +1,4 @@
-/** `backup` and `restore` on Kubernetes: what they make, what they refuse, and how they wait. */
+/** Tests `backup` and `restore` on Kubernetes: the objects they create, their validation and their waiting. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
@@ -50,7 +50,7 @@ function putShop(spec: object, clusterId = 'first'): void {
   put(CLUSTERS, 'MemoryCluster', 'shop', { spec, status: { clusterId } });
 }
 
-/** Each look at the object `new` finds the next status, two minutes later. */
+/** Each poll of the object `new` returns the next status and advances the clock by two minutes. */
 function operatorWrites(collection: string, ...statuses: object[]): void {
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
@@ -68,7 +68,7 @@ function writes() {
   return kube.server.requests.filter(({ method }) => method !== 'GET');
 }
 
-/** The spec of the one object that was written, which the schema and the rules of its kind take. */
+/** Checks that exactly one valid object was created, and returns its spec. */
 function createdSpec(kind: 'Snapshot' | 'MemoryCluster'): unknown {
   const path = kind === 'Snapshot' ? SNAPSHOTS : CLUSTERS;
   expect(writes()).toMatchObject([{ method: 'POST', path }]);
@@ -87,61 +87,63 @@ test.each([
   ['backup shop --data here', localBackup],
   ['restore monday new --expiry shift', restore],
   ['restore folder monday.json new.yaml --expiry shift', localRestore],
-])('operands and options tell where "%s" is meant', (line, verb) => {
+])('the operands and flags of "%s" select the Kubernetes or the local form', (line, verb) => {
   expect(readCommandLine(line.split(' ')).wants).toBe(verb);
 });
 
-test('the form for this machine takes no options of the other', () => {
+test('the local form rejects the flags of the Kubernetes form', () => {
   expect(() => readCommandLine(['restore', 'a', 'b', 'c', '--dry-run'])).toThrow(
-    'restore on this machine takes no --dry-run',
+    'restore in local mode does not accept --dry-run',
   );
 });
 
-test('backup makes a Snapshot, tells how far it is, and where it lies', async () => {
+test('backup creates a Snapshot and prints its progress and location', async () => {
   const half = { progressPercentage: 50, ...says('Ready', 'False', 'Creating', 'being made') };
   operatorWrites(SNAPSHOTS, half, COMPLETE);
   expect(await kube.run(backup, ['shop'], { name: 'new' })).toEqual({
-    stderr: 'Snapshot new: being made (50 %)\n',
+    stderr: 'Snapshot new: being made (50%)\n',
     stdout: 'Snapshot new: 7 keys, 2.0 KiB in s3://backups: shop/first/monday.json\n',
     exitCode: 0,
   });
   expect(createdSpec('Snapshot')).toEqual({ clusterName: 'shop', verify: false });
 });
 
-test('with --no-wait programs get the Snapshot, named after cluster and time', async () => {
+test('--no-wait with -o json prints the Snapshot, named after the cluster and the time', async () => {
   const { stdout } = await kube.run(backup, ['shop'], { ...NO_WAIT, output: 'json' });
   expect((JSON.parse(stdout) as KubeObject).metadata.name).toMatch(/^shop-\d{4}(-\d\d){5}$/);
 });
 
-test('with --verify a complete backup that is not whole has failed', async () => {
+test('with --verify, a complete but damaged backup fails', async () => {
   const { conditions } = says('Verified', 'False', 'NotWhole', 'a part is gone');
   operatorWrites(SNAPSHOTS, COMPLETE, { conditions: [...COMPLETE.conditions, ...conditions] });
   const run = kube.run(backup, ['shop'], { name: 'new', verify: true });
-  await expect(run).rejects.toMatchObject(refusal('not whole: a part is gone', 1));
+  await expect(run).rejects.toMatchObject(refusal('verification failed: a part is gone', 1));
 });
 
 test.each([
-  ['has failed: no room', says('Ready', 'False', 'Failed', 'no room'), {}],
-  ['no place; it is made as soon as', says('Ready', 'False', 'NoPlace', 'no place'), {}],
-  ['the operator has not taken it up', {}, {}],
+  ['backup failed: no room', says('Ready', 'False', 'Failed', 'no room'), {}],
+  ['no location; the backup starts once', says('Ready', 'False', 'NoPlace', 'no location'), {}],
+  ['not reconciled by the operator yet', {}, {}],
   ['is not ready: slow', says('Ready', 'False', 'Creating', 'slow'), { timeout: '2m' }],
-])('backup stops waiting and says "%s"', async (words, status, options) => {
+])('backup stops waiting and reports "%s"', async (words, status, options) => {
   operatorWrites(SNAPSHOTS, status);
   const run = kube.run(backup, ['shop'], { name: 'new', ...options });
   await expect(run).rejects.toMatchObject(refusal(words, 1));
 });
 
-test('backup refuses a name that is taken, a wrong time, and a cluster that does not run', async () => {
+test('backup rejects an existing name, an invalid timeout, and a missing or suspended cluster', async () => {
   const again = kube.run(backup, ['shop'], { name: 'monday' });
-  await expect(again).rejects.toMatchObject(refusal('a Snapshot monday already', 1));
+  await expect(again).rejects.toMatchObject(refusal('Snapshot monday already exists', 1));
   await expect(kube.run(backup, ['shop'], { timeout: '5' })).rejects.toThrow('--timeout 5');
-  await expect(kube.run(backup, ['shoe'])).rejects.toMatchObject(refusal('there are: shop', 3));
+  await expect(kube.run(backup, ['shoe'])).rejects.toMatchObject(
+    refusal('available clusters: shop', 3),
+  );
   putShop({ suspend: true });
   await expect(kube.run(backup, ['shop'])).rejects.toMatchObject(refusal('is suspended', 1));
   expect(writes()).toHaveLength(1);
 });
 
-test('restore takes over the spec but for what is the old cluster’s own, and waits until it serves', async () => {
+test('restore copies the spec without the source-specific fields and waits until it is ready', async () => {
   const storage = { size: '5Gi', encryption: { secretName: 'key' } };
   putShop({
     aclName: 'app',
@@ -157,9 +159,9 @@ test('restore takes over the spec but for what is the old cluster’s own, and w
   operatorWrites(CLUSTERS, says('Stalled', 'True', 'Unschedulable', 'no node'), serves);
   expect(await kube.run(restore, ['monday', 'new'], { shards: '3', replicas: '0' })).toEqual({
     stderr:
-      'new gets the spec of shop, without snapshotName, storage.adoptClusterId, suspend, finalSnapshotName, tls.secretName\n' +
+      'new uses the spec of shop, without snapshotName, storage.adoptClusterId, suspend, finalSnapshotName, tls.secretName\n' +
       'MemoryCluster new: no node\n',
-    stdout: 'MemoryCluster new: serves the backup at new.app:6379 (Secret new-connection)\n',
+    stdout: 'MemoryCluster new: restored and available at new.app:6379 (Secret new-connection)\n',
     exitCode: 0,
   });
   const kept = { aclName: 'app', storage, tls: { clientAuth: 'Required' } };
@@ -167,13 +169,13 @@ test('restore takes over the spec but for what is the old cluster’s own, and w
   expect(createdSpec('MemoryCluster')).toEqual({ ...kept, ...asked });
 });
 
-test('a restore that stays stalled ends with the words of the operator', async () => {
+test('a restore that stays stalled fails with the message from the operator', async () => {
   operatorWrites(CLUSTERS, says('Stalled', 'True', 'RestoreFailed', 'it does not fit'));
   const run = kube.run(restore, ['monday', 'new']);
   await expect(run).rejects.toMatchObject(refusal('is not ready: it does not fit', 1));
 });
 
-test('--dry-run prints a manifest as kubectl reads it, and makes nothing', async () => {
+test('--dry-run prints a manifest that kubectl can parse, and creates nothing', async () => {
   const spec = { parameters: { activedefrag: 'yes' } };
   putShop(spec);
   const { stdout } = await kube.run(restore, ['monday', 'new'], { 'dry-run': true });
@@ -182,37 +184,43 @@ test('--dry-run prints a manifest as kubectl reads it, and makes nothing', async
   expect(writes()).toEqual([]);
 });
 
-test('when the cluster is gone somebody has to say who may connect', async () => {
+test('restore requires an ACL if the source cluster no longer exists', async () => {
   kube.server.remove(CLUSTERS, 'shop');
   await expect(kube.run(restore, ['monday', 'shop'])).rejects.toMatchObject(refusal('--acl', 2));
-  await expect(kube.run(restore, ['monday', 'shop'], { acl: '' })).rejects.toThrow('--acl needs');
+  await expect(kube.run(restore, ['monday', 'shop'], { acl: '' })).rejects.toThrow(
+    '--acl requires',
+  );
   await kube.run(restore, ['monday', 'shop'], { ...NO_WAIT, acl: 'app' });
   expect(createdSpec('MemoryCluster')).toEqual({ numShards: 2, aclName: 'app', ...FROM });
 });
 
-test('a later cluster of the same name gives its spec only with --like', async () => {
+test('restore copies the spec of a newer cluster with the same name only with --like', async () => {
   putShop({ aclName: 'others' }, 'second');
-  await expect(kube.run(restore, ['monday', 'new'])).rejects.toThrow('of this name is another');
+  await expect(kube.run(restore, ['monday', 'new'])).rejects.toThrow(
+    'with that name is a different one',
+  );
   await kube.run(restore, ['monday', 'new'], { ...NO_WAIT, like: 'shop' });
   expect(createdSpec('MemoryCluster')).toEqual({ aclName: 'others', ...FROM });
 });
 
 test.each([
-  ['monday shop', {}, 'a MemoryCluster shop already', 1],
-  ['monday shop', { 'dry-run': true }, 'a MemoryCluster shop already', 1],
-  ['sunday new', {}, 'the newest are: monday', 3],
-  ['broken new', {}, 'is not complete: the backup has failed: no room', 1],
+  ['monday shop', {}, 'MemoryCluster shop already exists', 1],
+  ['monday shop', { 'dry-run': true }, 'MemoryCluster shop already exists', 1],
+  ['sunday new', {}, 'newest Snapshots: monday', 3],
+  ['broken new', {}, 'is not complete: the backup failed: no room', 1],
   ['monday New', {}, 'metadata.name', 2],
   ['monday new', { shards: '0' }, 'spec.numShards', 2],
-])('restore %s with %j makes nothing: %s', async (line, options, words, exitCode) => {
+])('restore %s with %j creates nothing: %s', async (line, options, words, exitCode) => {
   const run = kube.run(restore, line.split(' '), options);
   await expect(run).rejects.toMatchObject(refusal(words, exitCode));
   expect(writes()).toEqual([]);
 });
 
-test('restore refuses a name whose volumes are still there', async () => {
+test('restore rejects a name whose volumes still exist', async () => {
   put('/api/v1/namespaces/app/persistentvolumeclaims', 'PersistentVolumeClaim', 'old-0001-001-0');
-  await expect(kube.run(restore, ['monday', 'old'])).rejects.toThrow('has left its volumes');
+  await expect(kube.run(restore, ['monday', 'old'])).rejects.toThrow(
+    'volumes of a previous cluster old still exist',
+  );
   expect(kube.server.requests.at(-1)?.query.get('labelSelector')).toContain('cluster=old,');
 });
 
@@ -223,7 +231,7 @@ test.each([
   [['restore', 'monday', ''], ':0\n'],
   [['restore', 'monday', 'new', '--like', ''], 'shop\n:0\n'],
   [['restore', '--d'], '--dry-run\n--data\n:0\n'],
-])('behind %j completion suggests %j', async (words, said) => {
+])('after %j, completion suggests %j', async (words, said) => {
   const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]);
   expect((await kube.run({ ...completion, run }, [])).stdout).toBe(said);
 });

@@ -1,4 +1,4 @@
-/** `holdfast backup CLUSTER`: a Snapshot of a cluster on Kubernetes. */
+/** `holdfast backup CLUSTER`: creates a Snapshot of a cluster on Kubernetes. */
 import { API_VERSION } from '#api/kinds.ts';
 import { fieldAt } from '#kube/object.ts';
 import { createNew, findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
@@ -28,7 +28,9 @@ export const backup: Verb = {
     const waiting = readWaiting(options);
     await withKube(options, async (kube) => {
       if (fieldAt(await findCluster(kube, clusterName), 'spec', 'suspend') === true) {
-        throw new VerbError(`${clusterName} is suspended: a backup needs members that run`);
+        throw new VerbError(
+          `${clusterName} is suspended, but a backup needs running members: set spec.suspend to false`,
+        );
       }
       const snapshot = {
         apiVersion: API_VERSION,

@@ -1,4 +1,4 @@
-/** `connect` with scripts in place of kubectl and redis-cli, which note how they are called. */
+/** Tests `connect` with stub scripts for kubectl and redis-cli that record their arguments. */
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -19,7 +19,7 @@ beforeEach(async () => {
   );
   plant(
     'redis-cli',
-    `{ echo "$@"; echo "$REDISCLI_AUTH"; } >'${join(kube.folder, 'said')}'\nexit 7`,
+    `{ echo "$@"; echo "$REDISCLI_AUTH"; } >'${join(kube.folder, 'recorded')}'\nexit 7`,
   );
   vi.stubEnv('PATH', `${kube.folder}${delimiter}${process.env['PATH']}`);
 });
@@ -63,20 +63,20 @@ function putUser(): void {
   });
 }
 
-test('an open cluster is entered without a user; the exit code is that of redis-cli', async () => {
+test('connect uses no login for an open cluster and returns the exit code of redis-cli', async () => {
   kube.putCluster();
   const { exitCode } = await kube.run(connect, ['shop', 'get', 'greeting']);
   expect(exitCode).toBe(7);
   expect(read('calls')).toContain(
     '--namespace app exec -i shop-0001-001-0 -c holdfast -- redis-cli',
   );
-  expect(read('said')).toBe('-p 6379 -c --tls --cacert /tls/client/ca.crt get greeting\n\n');
+  expect(read('recorded')).toBe('-p 6379 -c --tls --cacert /tls/client/ca.crt get greeting\n\n');
 });
 
-test('the password of the Secret reaches redis-cli, and stands in no argument', async () => {
+test('the password from the Secret reaches redis-cli but appears in no argument', async () => {
   putUser();
   await kube.run(connect, ['shop', 'ping']);
-  const [args, password] = read('said').split('\n');
+  const [args, password] = read('recorded').split('\n');
   expect(args).toBe('-p 6379 -c --tls --cacert /tls/client/ca.crt --user app-user ping');
   expect(password).toBe(PASSWORD);
   expect(read('calls')).not.toContain('long');
@@ -85,21 +85,21 @@ test('the password of the Secret reaches redis-cli, and stands in no argument', 
   expect(existsSync(pipe)).toBe(false);
 });
 
-test('who may not read the Secret is asked for the password', async () => {
+test('redis-cli prompts for the password if the Secret cannot be read', async () => {
   putUser();
   kube.refuse = ({ path }) =>
     path.includes('/secrets') ? { status: 403, body: { reason: 'Forbidden' } } : null;
   await kube.run(connect, ['shop']);
-  expect(read('said')).toContain('--user app-user --askpass\n');
+  expect(read('recorded')).toContain('--user app-user --askpass\n');
 });
 
-test('it goes to a member that is not ready when none is, and says so when none runs', async () => {
+test('connect falls back to a member that is not ready, and fails if none is running', async () => {
   kube.putCluster();
   const members = ['shop-0001-001', 'shop-0001-002'];
   const waiting = { containerStatuses: [{ state: { waiting: { reason: 'ImagePullBackOff' } } }] };
   for (const member of members) kube.putPod(member, waiting);
-  await expect(kube.run(connect, ['shop'])).rejects.toThrow('no member of shop runs');
+  await expect(kube.run(connect, ['shop'])).rejects.toThrow('no member of shop is running');
   kube.putPod(members[1], {});
   await kube.run(connect, ['shop']);
-  expect(read('said')).toContain('-p 6379');
+  expect(read('recorded')).toContain('-p 6379');
 });

@@ -1,6 +1,6 @@
 /**
- * `holdfast connect`: redis-cli in a member of the cluster, logged in. There the names that a cluster redirects to are
- * known, which they are not at the end of a port-forward, and nobody needs a redis-cli of his own.
+ * `holdfast connect`: runs an authenticated redis-cli inside a member's pod. Unlike a port-forward, the pod can resolve
+ * the host names in cluster redirects, and the user needs no local redis-cli.
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -31,7 +31,7 @@ redis-cli's: connect shop -- get greeting. It needs kubectl, and the right to cr
   options: { ...KUBE_OPTIONS, user: { type: 'string' } },
   async run(options, operands) {
     const [name, ...words] = operands;
-    if (name === undefined) throw new UsageError('connect needs the name of a cluster');
+    if (name === undefined) throw new UsageError('connect requires a cluster name');
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       const pod = await servingPod(kube, name);
@@ -69,7 +69,7 @@ function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: GivenOptions
   ];
 }
 
-/** A primary of an older version is not ready when its disk is full, and serves whoever comes to delete keys. */
+/** Prefers a ready pod. An older primary with a full disk is not ready, but still lets clients delete keys. */
 async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const hidden: string[] = [];
   const pods = await podsOf(kube, kube.namespace, cluster, hidden);
@@ -79,10 +79,12 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
   );
   const found = data.find((pod) => pictureOfPod(pod).ready) ?? data.find(mayAnswer);
   if (found !== undefined) return found.metadata.name;
-  throw new VerbError(`no member of ${cluster} runs: see ${programName()} status ${cluster}`);
+  throw new VerbError(
+    `no member of ${cluster} is running; for details, run ${programName()} status ${cluster}`,
+  );
 }
 
-/** Who to be, out of the cluster's ACL. */
+/** Chooses a user from the cluster's ACL and reads its password. */
 async function loginOf(
   { client, namespace }: Kube,
   cluster: KubeObject,
@@ -97,7 +99,8 @@ async function loginOf(
       const existing = (await client.list('User', namespace)).items.map((one) => one.metadata.name);
       const admitted = names.map(String).filter((one) => existing.includes(one));
       user = admitted.find((one) => one === 'default') ?? admitted[0] ?? '';
-      if (user === '') throw new VerbError(`the ACL ${aclName} admits nobody`);
+      if (user === '')
+        throw new VerbError(`ACL ${aclName} has no existing users: add a User to it`);
     }
     const object = await client.get('User', namespace, user);
     const [reference] = listAt(object, 'spec', 'authenticationMode', 'passwords');
@@ -105,7 +108,7 @@ async function loginOf(
     const secret = await client.get('Secret', namespace, stringAt(reference, 'name'));
     const encoded = stringAt(secret, 'data', stringAt(reference, 'key'));
     const password = Buffer.from(encoded, 'base64').toString('utf8');
-    // redis-cli asks for what cannot be handed over as a line
+    // The password is passed as one line, so redis-cli prompts for one that is empty or contains a line feed.
     return /^[^\n]+$/.test(password)
       ? { user, password, asks: false }
       : { user, password: null, asks: true };
@@ -127,7 +130,9 @@ function ended(child: ReturnType<typeof kubectl>): Promise<number> {
   return new Promise((resolve, reject) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       const isMissing = error.code === 'ENOENT';
-      reject(isMissing ? new VerbError('connect needs kubectl on PATH', EXIT.unknown) : error);
+      reject(
+        isMissing ? new VerbError('connect requires kubectl on the PATH', EXIT.unknown) : error,
+      );
     });
     child.on('close', (code) => resolve(code ?? EXIT.failed));
   });
@@ -135,7 +140,7 @@ function ended(child: ReturnType<typeof kubectl>): Promise<number> {
 
 async function exec(target: Target, command: readonly string[]): Promise<number> {
   const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['-t'] : [];
-  // what a terminal sends is kubectl's, Ctrl-C too
+  // kubectl handles all terminal input, including Ctrl-C.
   const ignore = (): void => undefined;
   process.on('SIGINT', ignore);
   try {
@@ -151,8 +156,8 @@ const TAKE =
   'IFS= read -r REDISCLI_AUTH < "$0"; rm -f "$0"; export REDISCLI_AUTH; exec redis-cli "$@"';
 
 /**
- * The password goes through a pipe in the pod. So it is in no argument, which the API server's audit log and every
- * process there would see, and on no disk; standard input is left to redis-cli.
+ * Passes the password through a named pipe in the pod. It is never written to disk and appears in no argument, where
+ * the API server's audit log and other processes could see it. Standard input stays available to redis-cli.
  */
 async function execWithPassword(
   target: Target,

@@ -1,4 +1,4 @@
-/** `holdfast failover`: another member becomes the primary of a shard. */
+/** `holdfast failover`: switches the primary of a shard to another member. */
 import { listAt, stringAt } from '#kube/object.ts';
 import { COMMAND_OPTIONS, confirm, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
@@ -15,7 +15,7 @@ export const failover: Verb = {
   async run(options, operands) {
     const [name, target, ...others] = operands;
     if (name === undefined || target === undefined || others.length > 0) {
-      throw new UsageError('failover needs a cluster, and a shard or a member of it');
+      throw new UsageError('failover requires a cluster name and one shard or member');
     }
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
@@ -26,18 +26,21 @@ export const failover: Verb = {
       if (shard === undefined) {
         const known = shards.flatMap((one) => [stringAt(one, 'name'), ...dataMembers(one)]);
         throw new UsageError(
-          `${name} has no shard or data member ${target}, but ${known.join(', ')}`,
+          `${name} has no shard or data member ${target}; choose one of ${known.join(', ')}`,
         );
       }
       const primary = stringAt(shard, 'primary');
-      if (target === primary) throw new UsageError(`${target} is the primary already`);
+      if (target === primary) throw new UsageError(`${target} is already the primary`);
       if (dataMembers(shard).length < 2) {
         throw new UsageError(
-          `shard ${stringAt(shard, 'name')} has no replica that could take over`,
+          `shard ${stringAt(shard, 'name')} has no replica to promote: increase spec.numReplicasPerShard`,
         );
       }
-      await confirm(`${primary} will hand over; writes wait for a moment.`, options);
-      const done = { Done: `${primary} has handed over` };
+      await confirm(
+        `A replica will take over from ${primary}, and writes will pause briefly.`,
+        options,
+      );
+      const done = { Done: `a replica has taken over from ${primary}` };
       await giveCommand(kube, cluster, 'failover', target, options, done);
     });
   },

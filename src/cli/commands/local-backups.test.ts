@@ -85,7 +85,7 @@ test('a running cluster is backed up, listed, exported and restored from a termi
   });
 }, 180_000);
 
-test('a Snapshot in a manifest is made once, into a folder for the claim of its volume', async () => {
+test('a Snapshot in a manifest is created once, in the folder that represents its volume claim', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-snapshot-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const data = join(folder, 'data');
@@ -109,10 +109,10 @@ test('a Snapshot in a manifest is made once, into a folder for the claim of its 
   expect(await holdfast('backups', join(data, 'volume.backups', 'shops'))).toBe(`${made}\n`);
 }, 180_000);
 
-test('what is missing on the command line is named', async () => {
+test('a missing or invalid argument is named in the error', async () => {
   await expect(holdfast('backup', 'shop', '--data', '.data')).rejects.toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/it needs a CLUSTER, a PLACE/),
+    stderr: expect.stringMatching(/missing argument LOCATION/),
   });
   const never = holdfast('restore', 'place', 'backup', 'manifest', '--expiry', 'never');
   await expect(never).rejects.toMatchObject({
@@ -121,6 +121,6 @@ test('what is missing on the command line is named', async () => {
   });
   await expect(holdfast('backups', 's3://x')).rejects.toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/s3:\/\/x is no bucket/),
+    stderr: expect.stringMatching(/s3:\/\/x is not a valid bucket URL/),
   });
 });

@@ -1,4 +1,4 @@
-/** `holdfast backup`, `backups` and `restore`: of clusters that run on this machine, into a folder or a bucket. */
+/** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup` and `restore`. */
 import { resolve } from 'node:path';
 import { parsePlace } from '#backup/catalog/location.ts';
 import type { Access, Expiry, Report, Task } from '#backup/catalog/task.ts';
@@ -18,7 +18,7 @@ const PLACE_OPTIONS = {
   'key-file': { type: 'string' },
 } as const;
 
-/** What a courier could not do, in its words. */
+/** A backup task failed. */
 export class BackupError extends Error {
   override readonly name = 'BackupError';
 }
@@ -35,12 +35,15 @@ with keys from the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
 `,
   options: { ...PLACE_OPTIONS, name: { type: 'string' }, data: { type: 'string' } },
   async run(options, operands) {
-    const [cluster, place] = needed(operands, ['a CLUSTER', 'a PLACE']);
+    const [cluster, place] = needed(operands, ['CLUSTER', 'LOCATION']);
     const { data = '.data' } = options;
     const name = readBackupName(options);
     const files = clusterFiles(String(data), cluster);
     const source = sourceOf(files, { name: cluster, namespace: 'default' });
-    if (source === null) throw new BackupError(`there is no cluster ${cluster} in ${String(data)}`);
+    if (source === null)
+      throw new BackupError(
+        `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
+      );
     const task = { ...accessOf(place, options), ...source } as const;
     const made = await send({ ...task, task: 'backup', backup: name, source: 'manual' }, 'backup');
     console.log(backupLine(made));
@@ -53,14 +56,14 @@ export const backups: Verb = {
 `,
   options: PLACE_OPTIONS,
   async run(options, operands) {
-    const [place] = needed(operands, ['a PLACE']);
+    const [place] = needed(operands, ['LOCATION']);
     const { backups: found, unreadable } = await send(
       { ...accessOf(place, options), task: 'list' },
       'list',
     );
     for (const one of found) console.log(backupLine(one));
     for (const why of unreadable) console.log(why);
-    if (found.length + unreadable.length === 0) console.log(`no backup is in ${place}`);
+    if (found.length + unreadable.length === 0) console.log(`no backups found in ${place}`);
   },
 };
 
@@ -72,7 +75,7 @@ export const exportRdb: Verb = {
 `,
   options: { ...PLACE_OPTIONS, 'rdb-version': { type: 'string' } },
   async run(options, operands) {
-    const [place, manifest] = needed(operands, ['a PLACE', 'a BACKUP']);
+    const [place, manifest] = needed(operands, ['LOCATION', 'BACKUP']);
     const given = options['rdb-version'] ?? '11';
     const version = ([10, 11, 12] as const).find((known) => String(known) === given);
     if (version === undefined) {
@@ -81,7 +84,7 @@ export const exportRdb: Verb = {
     const task = { ...accessOf(place, options), task: 'export', manifest, version } as const;
     const { object, sizeBytes, leftOut } = await send(task, 'exported');
     console.log(`${object}: ${size(sizeBytes)}`);
-    for (const what of leftOut) console.log(`left out: ${what}`);
+    for (const what of leftOut) console.log(`omitted: ${what}`);
   },
 };
 
@@ -103,10 +106,11 @@ an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any 
     expiry: { type: 'string' },
   },
   async run(options, operands) {
-    const [place, manifest, ...files] = needed(operands, ['a PLACE', 'a BACKUP', 'a MANIFEST']);
+    const [place, manifest, ...files] = needed(operands, ['LOCATION', 'BACKUP', 'MANIFEST']);
     const expiry = readExpiry(options);
     const definitions = defineClusters(loadManifests(files));
-    if (definitions.length !== 1) throw new UsageError('restore makes one cluster at a time');
+    if (definitions.length !== 1)
+      throw new UsageError('restore requires manifests with exactly one MemoryCluster');
     const [definition] = definitions;
     const directory = String(options['data'] ?? '.data');
     if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
@@ -127,7 +131,7 @@ an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any 
         const time = { expiry, nowMs: Date.now() };
         const task = { ...access, ...room, ...time, task: 'restore', manifest, cluster } as const;
         const { leftOut } = await send(task, 'restored');
-        for (const what of leftOut) console.log(`left out: ${what}`);
+        for (const what of leftOut) console.log(`omitted: ${what}`);
       },
     });
   },
@@ -140,37 +144,40 @@ export function readExpiry({ expiry = 'keep' }: GivenOptions): Expiry {
 
 const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
-/** `--name`, or else the time behind `prefix`. */
+/** Returns `--name`, or by default `prefix` followed by the current time. */
 export function readBackupName({ name }: GivenOptions, prefix = ''): string {
   if (name === undefined) return `${prefix}${timeName(new Date())}`;
   if (NAME.test(String(name))) return String(name);
-  throw new UsageError(`--name ${String(name)} must be of lower-case letters, digits and "-"`);
+  throw new UsageError(
+    `--name ${String(name)} must be up to 63 lowercase letters, digits and "-", with no "-" at either end`,
+  );
 }
 
-/** The operands; a {@link UsageError} names the first that is missing. */
+/** Returns the operands, or throws a {@link UsageError} that names the first missing one. */
 function needed(operands: readonly string[], names: readonly string[]): readonly string[] {
   const missing = names.at(operands.length);
-  if (missing !== undefined) throw new UsageError(`which one? it needs ${names.join(', ')}`);
+  if (missing !== undefined) throw new UsageError(`missing argument ${missing}`);
   return operands;
 }
 
 function accessOf(place: string, options: GivenOptions): Access {
   const { endpoint = '', region = 'us-east-1', 'key-file': keyFile = '' } = options;
   const store = parsePlace(place, { endpoint: String(endpoint), region: String(region) });
-  if (store === null) throw new UsageError(`${place} is no bucket: write s3://BUCKET/PREFIX`);
+  if (store === null)
+    throw new UsageError(`${place} is not a valid bucket URL: use s3://BUCKET/PREFIX`);
   return {
     store: store.kind === 'folder' ? { ...store, path: resolve(store.path) } : store,
     encryptionKeyFile: String(keyFile),
   };
 }
 
-/** Runs a courier; rejects with its words when it cannot do it. */
+/** Runs a backup task in this process. Rejects with the task's error message if it fails. */
 async function send<T extends Report['type']>(
   task: Task,
   type: T,
 ): Promise<Extract<Report, { type: T }>> {
   const reports: Report[] = [];
-  // other verbs do not wait for it to load
+  // Loaded on demand, so that other subcommands start faster.
   const { run } = await import('#backup/job/run-task.ts');
   await run(task, (report) => {
     if (report.type === 'progress') showProgress(report.doneBytes, report.totalBytes);
@@ -178,7 +185,8 @@ async function send<T extends Report['type']>(
   });
   const [report] = reports;
   if (report.type === 'failed') throw new BackupError(report.message);
-  if (report.type !== type) throw new BackupError(`it ended with ${report.type}`);
+  if (report.type !== type)
+    throw new BackupError(`the backup task returned an unexpected result: ${report.type}`);
   return report as Extract<Report, { type: T }>;
 }
 
@@ -188,7 +196,7 @@ function showProgress(doneBytes: number, totalBytes: number): void {
   if (doneBytes >= totalBytes) process.stderr.write('\n');
 }
 
-/** `2026-03-01-04-30-05`, UTC. */
+/** Formats a time in UTC, such as `2026-03-01-04-30-05`. */
 function timeName(now: Date): string {
   return now.toISOString().slice(0, 19).replace(/[T:]/g, '-');
 }

@@ -1,4 +1,4 @@
-/** `holdfast local`: runs the clusters of Kubernetes manifests as processes on this machine until it is interrupted. */
+/** `holdfast local`: runs the clusters in Kubernetes manifests as processes on this machine until interrupted. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
@@ -46,7 +46,9 @@ shards, replicas, log copies, users and parameters.
     const basePort = readBasePort(options);
     const definitions = defineClusters(manifestsOf(options, manifests));
     if (testCommands === true) {
-      console.log('CONFIG and DEBUG are open to every client: this is for tests, not for data.');
+      console.log(
+        'CONFIG and DEBUG are enabled for every client. Use this cluster only for tests.',
+      );
     }
     await runClusters(definitions, {
       directory: String(data),
@@ -60,17 +62,17 @@ shards, replicas, log copies, users and parameters.
 
 export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
   readonly directory: string;
-  /** Null: as before, or what the manifests say. */
+  /** Null to use the ports of the previous run, or those in the manifests. */
   readonly basePort: number | null;
   readonly once: boolean;
-  /** Members admit CONFIG and DEBUG. */
+  /** True to enable CONFIG and DEBUG on the members. */
   readonly testCommands: boolean;
-  /** Files and folders that the definitions are from, where the clusters are to follow them. */
+  /** The manifest files and folders to watch for changes. */
   readonly watched?: readonly string[];
 }
 
 const MOST_SHARDS = 100;
-/** Between two looks at the manifests: so long a file has to stay as it is before it counts. */
+/** The polling interval for manifests. A file must stay unchanged for this long before it is applied. */
 const WATCH_MS = 500;
 
 function manifestsOf(
@@ -78,13 +80,15 @@ function manifestsOf(
   files: readonly string[],
 ): Manifests {
   if (files.length > 0) {
-    if (given !== undefined) throw new UsageError('--shards goes without a manifest');
+    if (given !== undefined)
+      throw new UsageError('--shards cannot be used with a manifest: set spec.numShards');
     if (plain === true)
-      throw new UsageError('--plain goes without a manifest: spec.clusterMode says it');
+      throw new UsageError('--plain cannot be used with a manifest: set spec.clusterMode to false');
     return loadManifests(files);
   }
-  if (testCommands !== true) throw new UsageError('local needs at least one manifest');
-  if (plain === true && given !== undefined) throw new UsageError('--plain means one shard');
+  if (testCommands !== true) throw new UsageError('local requires at least one manifest');
+  if (plain === true && given !== undefined)
+    throw new UsageError('--plain cannot be used with --shards: standalone mode has one shard');
   const numShards = given === undefined ? 1 : Number(given);
   if (!Number.isInteger(numShards) || numShards < 1 || numShards > MOST_SHARDS) {
     throw new UsageError(`--shards ${String(given)} must be 1 to ${MOST_SHARDS}`);
@@ -105,7 +109,7 @@ function manifestsOf(
   return parseManifests('--test-commands', JSON.stringify(object));
 }
 
-/** Null when none is given. */
+/** Returns null if `--base-port` is not set. */
 export function readBasePort({ 'base-port': given }: GivenOptions): number | null {
   if (given === undefined) return null;
   const port = Number(given);
@@ -115,7 +119,7 @@ export function readBasePort({ 'base-port': given }: GivenOptions): number | nul
   return port;
 }
 
-/** Starts the clusters one after another, each on the ports after the last one's. */
+/** Starts the clusters in order, each on the ports that follow those of the previous cluster. */
 export async function runClusters(
   definitions: readonly ClusterDefinition[],
   options: RunOptions,
@@ -165,7 +169,7 @@ async function followManifests(
 
 async function follow(clusters: readonly LocalCluster[], saved: Saved): Promise<void> {
   if ('problems' in saved) {
-    console.log('The manifests cannot be used as they are now; all goes on as it was:');
+    console.log('The manifests are invalid, so the running clusters are unchanged:');
     for (const problem of saved.problems) console.log(`  ${problem}`);
     return;
   }
@@ -173,13 +177,13 @@ async function follow(clusters: readonly LocalCluster[], saved: Saved): Promise<
     const wanted = saved.definitions.find(({ name }) => name === cluster.name);
     const lines =
       wanted === undefined
-        ? ['is not in the manifests any more; it goes on as it was until Ctrl-C']
+        ? ['no longer in the manifests; it keeps running unchanged until Ctrl-C']
         : await cluster.follow(wanted);
     for (const line of lines) console.log(`${cluster.name}: ${line}`);
   }
   for (const { name } of saved.definitions) {
     if (clusters.some((cluster) => cluster.name === name)) continue;
-    console.log(`${name}: is new in the manifests; that needs a new start`);
+    console.log(`${name}: new in the manifests; restart "holdfast local" to start it`);
   }
 }
 
@@ -217,7 +221,7 @@ async function startCluster(
   const startedAtMs = performance.now();
   console.log(`${definition.name}: starting`);
   if (definition.inactive.length > 0) {
-    console.log(`${definition.name}: without effect for now: ${definition.inactive.join(', ')}`);
+    console.log(`${definition.name}: ignored fields: ${definition.inactive.join(', ')}`);
   }
   for (const oddity of definition.oddities) console.log(`${definition.name}: ${oddity}`);
   await cluster.start();
@@ -232,7 +236,7 @@ async function startCluster(
     const isMade = report.type === 'backup';
     const what = isMade ? backupLine(report) : `failed: ${report.message}`;
     console.log(`${definition.name}: snapshot ${snapshot.name}: ${what}`);
-    // for who runs this only to have it made
+    // With `--once`, the snapshot may be the only purpose of the run.
     if (!isMade && once) process.exitCode = 1;
   }
 }

@@ -1,4 +1,4 @@
-/** `holdfast logs`: what the members of a cluster have written, in the order of time. */
+/** `holdfast logs`: prints the logs of a cluster's members, merged by time. */
 import { errorMessage } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -35,7 +35,7 @@ written, one object a line.
   },
   async run(options, operands) {
     const [name, ...members] = operands;
-    if (name === undefined) throw new UsageError('logs needs the name of a cluster');
+    if (name === undefined) throw new UsageError('logs requires a cluster name');
     const lines = linesOf(options);
     const asJson = wantsJson(options);
     const write = (received: LogLine): void => {
@@ -54,7 +54,7 @@ written, one object a line.
 function linesOf({ tail }: GivenOptions): number {
   const lines = tail === undefined ? DEFAULT_LINES : Number(tail);
   if (Number.isInteger(lines) && lines >= 0) return lines;
-  throw new UsageError(`--tail ${String(tail)} must be a number`);
+  throw new UsageError(`--tail ${String(tail)} must be a non-negative integer`);
 }
 
 type Pods = ReadonlyMap<string, KubeObject>;
@@ -66,7 +66,7 @@ async function chosenPods(kube: Kube, cluster: string, members: readonly string[
   const unknown = members.find((member) => !pods.has(member));
   if (unknown !== undefined) {
     throw new UsageError(
-      `${cluster} has no pod of a member ${unknown}, but of ${[...pods.keys()].join(', ')}`,
+      `${cluster} has no pod for member ${unknown}; members with pods: ${[...pods.keys()].join(', ')}`,
     );
   }
   return members.length === 0
@@ -97,10 +97,10 @@ function linesIn(text: string, member: string): readonly LogLine[] {
   return lines;
 }
 
-/** Lines of several members come a little out of order; for so long they are kept to be sorted. */
+/** Lines from different members arrive slightly out of order, so they are buffered for this long and sorted. */
 const SORTED_WITHIN_MS = 300;
 const RETRY_MS = 2000;
-/** As long as timers go: a member that has nothing to say is silent. */
+/** The longest possible timer. An idle member may log nothing, so silence is not an error. */
 const FOR_EVER_MS = 2 ** 31 - 1;
 
 async function follow(
@@ -131,7 +131,7 @@ async function follow(
           signal: abort.signal,
           onLine: (text) => {
             const line = logLine(text, member, last);
-            // whoever asks again is given that whole second again
+            // `sinceTime` has a resolution of one second, so a reconnect repeats some lines.
             if (known !== '' && line.time <= known) return;
             last = line.time;
             waiting.push(line);
@@ -143,7 +143,7 @@ async function follow(
         if (words !== said) process.stderr.write(words);
         said = words;
       }
-      // the pod is being made again: its new container begins with an empty log
+      // The pod may be restarting. Its new container starts with an empty log.
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       if (last !== '') from = { sinceTime: last };
     }

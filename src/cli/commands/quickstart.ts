@@ -1,7 +1,6 @@
 /**
- * `holdfast quickstart`: a whole durable cluster in a few seconds, and the promise shown rather than told:
- * a key is written, the primary is killed with -9, the key is still there. Then it stays up until Ctrl-C;
- * with `once` it ends there. Everything it made is removed at the end.
+ * `holdfast quickstart`: starts a local cluster and demonstrates durability. It writes a key, kills the primary with
+ * SIGKILL and reads the key back. The cluster runs until Ctrl-C, unless `--once` is set, and is then deleted.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,13 +25,16 @@ cluster running until Ctrl-C; with --once it ends there. It keeps nothing.
 `,
   options: { once: { type: 'boolean' }, plain: { type: 'boolean' } },
   async run({ once = false, plain = false }, operands) {
-    if (operands.length > 0) throw new UsageError('quickstart takes no manifest');
+    if (operands.length > 0)
+      throw new UsageError(
+        'quickstart accepts no arguments: to run a manifest, use "holdfast local"',
+      );
     await tour(plain === true ? 'plain.yaml' : 'quickstart.yaml', once === true);
   },
 };
 
 const EXAMPLES = join(PACKAGE_ROOT, 'examples');
-/** Tried in turn: somebody who tries this may well have a Redis running. */
+/** Tried in order, because a Redis server may already be using the default port. */
 const BASE_PORTS = [6379, 7379, 0];
 const SHARD = '0001';
 
@@ -63,7 +65,7 @@ async function makeCluster(directory: string, manifest: string): Promise<LocalCl
 
 async function start(cluster: LocalCluster, manifest: string): Promise<void> {
   const startedAtMs = performance.now();
-  say(`Starting ${bold(`examples/${manifest}`)}: a primary, a replica and a log member, TLS on.`);
+  say(`Starting ${bold(`examples/${manifest}`)}: a primary, a replica and a log member, with TLS.`);
   await cluster.start();
   say(`${green('Ready')} after ${seconds(performance.now() - startedAtMs)}.`);
   say();
@@ -87,7 +89,7 @@ function explainConnecting(cluster: LocalCluster): void {
 }
 
 async function connect(cluster: LocalCluster): Promise<Cluster | Redis> {
-  // a client library, which nothing else here needs
+  // Loaded on demand, because no other subcommand needs a Redis client.
   const { Cluster, Redis } = await import('ioredis');
   const redisOptions = {
     tls: { ca: readFileSync(cluster.caFile) },
@@ -95,7 +97,7 @@ async function connect(cluster: LocalCluster): Promise<Cluster | Redis> {
     maxRetriesPerRequest: 0,
   };
   if (!cluster.clusterMode) {
-    // whichever member it is, it takes every command; this one will be there when the primary is not
+    // In standalone mode every data member accepts all commands. Use the replica, which survives the kill.
     const client = new Redis({
       ...redisOptions,
       ...(await replicaOf(cluster)),
@@ -114,7 +116,7 @@ async function connect(cluster: LocalCluster): Promise<Cluster | Redis> {
     maxRedirections: 3,
     enableOfflineQueue: true,
   });
-  // each failed command reports for itself
+  // Each failed command rejects with its own error.
   client.on('error', () => {});
   return client;
 }
@@ -126,7 +128,7 @@ async function replicaOf(cluster: LocalCluster): Promise<{ host: string; port: n
   return { host: LOOPBACK, port: replica.ports.client };
 }
 
-/** Writes until one write is acknowledged; returns when it was, in ms of the monotonic clock. */
+/** Retries a write until it is acknowledged. Returns the monotonic time of the acknowledgment in milliseconds. */
 async function firstWrite(client: Cluster | Redis): Promise<number> {
   for (;;) {
     try {
@@ -153,11 +155,13 @@ async function demonstrate(cluster: LocalCluster): Promise<void> {
     const refusedMs = (await firstWrite(client)) - killedAtMs;
     const successor = await cluster.primaryOf(SHARD);
     const found = await client.get('greeting');
-    if (found !== greeting) throw new Error(`the key is gone: ${String(found)}`);
+    if (found !== greeting) throw new Error(`the key was lost: GET returned ${String(found)}`);
     say(`GET greeting   ${JSON.stringify(found)}   ${green('still there')}`);
-    say(`Writes were refused for ${bold(seconds(refusedMs))}; ${successor ?? '?'} is primary now.`);
+    say(
+      `Writes were unavailable for ${bold(seconds(refusedMs))}; ${successor ?? '?'} is the new primary.`,
+    );
     await cluster.ready();
-    say(`${primary} was started again and has caught up.`);
+    say(`${primary} was restarted and has caught up.`);
   } finally {
     client.disconnect();
   }
@@ -175,18 +179,18 @@ async function tour(manifest: string, once: boolean): Promise<void> {
       await demonstrate(cluster);
     })();
     if ((await Promise.race([show, interrupted])) === 'interrupted') {
-      // what is under way fails when the members stop; that is no news
+      // The step in progress is expected to fail when the members stop.
       show.catch(() => {});
       return;
     }
     if (once) return;
     say();
-    say(`The cluster stays up until ${bold('Ctrl-C')}.`);
+    say(`The cluster keeps running until you press ${bold('Ctrl-C')}.`);
     await interrupted;
   } finally {
     say();
     await cluster.stop();
     rmSync(directory, { recursive: true, force: true });
-    say('Stopped, and cleaned up.');
+    say('Stopped the cluster and deleted its data.');
   }
 }

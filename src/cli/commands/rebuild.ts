@@ -1,4 +1,4 @@
-/** `holdfast rebuild`: a member gives up its disk and comes back with an empty one, which its shard fills. */
+/** `holdfast rebuild`: replaces a member's volume with an empty one, which is filled from the rest of its shard. */
 import { listAt, stringAt } from '#kube/object.ts';
 import { chooseMembers, COMMAND_OPTIONS, confirm, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
@@ -13,7 +13,7 @@ the shard cannot spare the member. The old claim is deleted afterwards where sto
   async run(options, operands) {
     const [name, member, ...others] = operands;
     if (name === undefined || member === undefined || others.length > 0) {
-      throw new UsageError('rebuild needs a cluster and one member of it');
+      throw new UsageError('rebuild requires a cluster name and one member');
     }
     const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
@@ -23,17 +23,16 @@ the shard cannot spare the member. The old claim is deleted afterwards where sto
         const data = listAt(shard, 'members').filter((one) => stringAt(one, 'kind') === 'data');
         return data.length === 1 && stringAt(data[0], 'name') === member;
       });
-      const pause = isAlone ? ' Until it is back its shard serves nobody.' : '';
+      const pause = isAlone ? ' Its shard will be unavailable until it is back.' : '';
       const fate =
         stringAt(cluster, 'spec', 'storage', 'reclaimPolicy') === 'Delete' ? 'deleted' : 'kept';
       await confirm(
-        `${member} will get an empty volume; its old claim is ${fate}.${pause}`,
+        `${member} will get an empty volume, and its old claim will be ${fate}.${pause}`,
         options,
       );
       if (!(await giveOrder(kube, cluster, 'rebuild', member, options))) return;
       if (asJson) writeJson({ rebuilt: member });
-      else
-        process.stdout.write(`${member} is back with a new disk, and has all data of its shard\n`);
+      else process.stdout.write(`${member} is back with a new volume and has caught up\n`);
     });
   },
 };

@@ -1,4 +1,4 @@
-/** `holdfast recover`: a shard that lost its majority for good goes on with one member that is left. */
+/** `holdfast recover`: forces a local shard that permanently lost its majority to continue with one member. */
 import { orderRecovery } from '#local/recovery.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
 
@@ -11,12 +11,15 @@ only those had is lost. local says when a shard has no majority, and which membe
 `,
   options: { data: { type: 'string' } },
   run({ data = '.data' }, [cluster, order]) {
-    if (order === undefined) throw new UsageError('recover needs a CLUSTER and who goes on');
+    if (order === undefined)
+      throw new UsageError('recover requires CLUSTER and SHARD/MEMBER:ENTRY');
     if (!orderRecovery(String(data), cluster, order)) {
-      throw new UsageError(`there is no cluster ${cluster} in ${String(data)}`);
+      throw new UsageError(
+        `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
+      );
     }
     console.log(
-      `holdfast local, which runs ${cluster} or will, has the order and says what comes of it`,
+      `Recovery of ${cluster} requested. "holdfast local" performs it, now or at its next start, and prints the result.`,
     );
     return Promise.resolve();
   },

@@ -1,4 +1,4 @@
-/** A report holds what helps, and none of the secrets that are planted wherever one may get to. */
+/** Plants secrets in every input of a report and checks that the report keeps only the diagnostic data. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { CLUSTERS, EVENTS, Kubernetes, PODS } from '#cli/testing/kubernetes.ts';
 
 const SECRET = 'pl4nted/se"cret+value';
 const ENCODED = Buffer.from(SECRET).toString('base64');
-/** Stand in no Secret: their place alone gives them away. */
+/** These values are in no Secret, so only their position identifies them as secrets. */
 const UNKNOWN = ['variable-0451', 'login-0452', 'signature-0453', 'field-0454', 'digest-0455'];
 const PEM = '-----BEGIN PRIVATE KEY-----\nMIIkey0456\n-----END PRIVATE KEY-----';
 
@@ -26,7 +26,7 @@ test('a report has objects, events, logs and metrics, and no planted secret', as
   const spec = { ...(cluster['spec'] as object), parameters: { requirepass: field } };
   kube.server.put(CLUSTERS, { ...cluster, spec, metadata: { ...cluster.metadata, annotations } });
   const pod = kube.server.object(`${PODS}/shop-0001-001-0`);
-  if (pod === undefined) throw new Error('the cluster has pods');
+  if (pod === undefined) throw new Error('the fixture created no pod');
   const env = [
     { name: 'A', value: variable },
     { name: 'B', valueFrom: { secretKeyRef: { name: 'secret', key: 'password' } } },
@@ -83,10 +83,10 @@ test('a report has objects, events, logs and metrics, and no planted secret', as
   const all = texts.join('\n');
   const forms = [SECRET, ENCODED, JSON.stringify(SECRET).slice(1, -1), 'key0456', ...UNKNOWN];
   expect(forms.filter((secret) => all.includes(secret))).toEqual([]);
-  // what helps is still there
+  // The diagnostic data is preserved.
   expect(all).toContain('"secretKeyRef"');
   expect(all).toContain('"password"');
-  expect(all).toContain('@shop:6379/?X-Amz-Signature=(left out)&a=b');
-  expect(all).toContain('on ~* +@all >(left out)');
+  expect(all).toContain('@shop:6379/?X-Amz-Signature=(redacted)&a=b');
+  expect(all).toContain('on ~* +@all >(redacted)');
   expect(all).toContain('shop is healthy');
 });

@@ -1,4 +1,4 @@
-/** `holdfast report`: all that somebody needs who is asked for help, in one file, and no secret. */
+/** `holdfast report`: writes a support archive for a cluster, with secrets redacted. */
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import type { KindName } from '#kube/kinds.ts';
@@ -44,14 +44,14 @@ environment variables, passwords and keys are left out; names, addresses and wha
       writeFileSync(file, content, { mode: 0o600 });
       if (asJson) writeJson({ file, files: files.map(({ path }) => path), hidden });
       else {
-        const left = hidden.map((line) => `  without ${line}\n`).join('');
+        const left = hidden.map((line) => `  could not read ${line}\n`).join('');
         process.stdout.write(`${file}: ${files.length} files, ${size(content.length)}\n${left}`);
       }
     });
   },
 };
 
-/** What belongs to the cluster by its label. */
+/** The kinds that are selected by the cluster label. */
 const LABELLED: readonly KindName[] = [
   'StatefulSet',
   'Pod',
@@ -117,7 +117,7 @@ async function collect(
   return files;
 }
 
-/** What of a Secret must not be seen anywhere: not what is told to every client, such as addresses and certificates. */
+/** Returns the values of a Secret to redact. Connection details and certificates are public, so they are excluded. */
 function valuesOf(secret: KubeObject, cluster: string): string[] {
   if (secret.metadata.name === connectionSecretName(cluster)) return [];
   const data = secret['data'];

@@ -1,4 +1,4 @@
-/** `holdfast restart`: members are made again, one after the other, while the cluster serves. */
+/** `holdfast restart`: restarts members one at a time while the cluster keeps serving clients. */
 import { chooseMembers, COMMAND_OPTIONS, confirm, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
@@ -11,12 +11,15 @@ back, primaries last, after they have handed over. The operator does it, and goe
   options: { ...KUBE_OPTIONS, ...COMMAND_OPTIONS },
   async run(options, operands) {
     const [name, ...asked] = operands;
-    if (name === undefined) throw new UsageError('restart needs the name of a cluster');
+    if (name === undefined) throw new UsageError('restart requires a cluster name');
     const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       const chosen = chooseMembers(cluster, asked);
-      await confirm(`${chosen.length} members of ${name} will be restarted, one by one.`, options);
+      await confirm(
+        `${chosen.length} members of ${name} will be restarted one at a time.`,
+        options,
+      );
       const back = new Set<string>();
       const isDone = await giveOrder(kube, cluster, 'restart', asked.join(','), options, (left) => {
         for (const member of new Set(chosen).difference(new Set([...left, ...back]))) {

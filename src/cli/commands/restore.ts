@@ -1,7 +1,7 @@
 /**
- * `holdfast restore SNAPSHOT NAME`: a new cluster on Kubernetes that begins with a backup.
+ * `holdfast restore SNAPSHOT NAME`: creates a cluster on Kubernetes from a Snapshot.
  *
- * Invariants: its only write creates one object; the ACL is that of a cluster or was named, never the open default.
+ * Its only write creates one object. The ACL is copied from a cluster or named explicitly; it never defaults to open.
  */
 import { stringify } from 'yaml';
 import { API_VERSION } from '#api/kinds.ts';
@@ -45,7 +45,7 @@ spec of the cluster that was backed up; when that is gone, say --like or --acl. 
   async run(options, [snapshotName, name]) {
     if (name === undefined || `${snapshotName}${name}`.includes('/')) {
       throw new UsageError(
-        'restore needs a SNAPSHOT and the NAME of the new cluster; on this machine a PLACE, a BACKUP, a MANIFEST',
+        'restore requires SNAPSHOT and NAME on Kubernetes, or LOCATION, BACKUP and MANIFEST in local mode',
       );
     }
     const waiting = readWaiting(options);
@@ -53,7 +53,7 @@ spec of the cluster that was backed up; when that is gone, say --like or --acl. 
     await withKube(options, async (kube) => {
       const clusters = await clustersIn(kube, kube.namespace);
       const snapshot = await findSnapshot(kube, snapshotName);
-      // with --dry-run, too: `kubectl apply` of what it prints would change that cluster
+      // This also applies to a dry run: applying its manifest would modify the existing cluster.
       const taken = clusters.find(({ metadata }) => metadata.name === name);
       if (taken !== undefined) throw nameTaken('MemoryCluster', name);
       const { spec, note } = await baseSpec(kube, snapshot, clusters, options);
@@ -66,12 +66,12 @@ spec of the cluster that was backed up; when that is gone, say --like or --acl. 
       const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
       if (!parsed.ok) throw new VerbError(describeErrors(parsed.errors), EXIT.usage);
       await refuseOldClaims(kube, name);
-      process.stderr.write(`${name} gets ${note}\n`);
+      process.stderr.write(`${name} uses ${note}\n`);
       if (options['dry-run'] !== true) {
         const made = await createNew(kube, cluster);
         await follow(kube, 'MemoryCluster', made, restoreProgress, waiting);
       } else if (waiting.asJson) writeJson(cluster);
-      // as kubectl reads it: a parameter "yes" needs its quotes
+      // kubectl parses YAML 1.1, in which the string "yes" needs quotes.
       else process.stdout.write(stringify(cluster, { version: '1.1' }));
     });
   },
@@ -80,12 +80,13 @@ spec of the cluster that was backed up; when that is gone, say --like or --acl. 
 function askedSpec(snapshotName: string, options: GivenOptions): object {
   const count = (option: string): number => {
     const given = String(options[option]);
-    if (!/^\d+$/.test(given)) throw new UsageError(`--${option} ${given} must be a number`);
+    if (!/^\d+$/.test(given))
+      throw new UsageError(`--${option} ${given} must be a non-negative integer`);
     return Number(given);
   };
   const { acl, shards, replicas } = options;
-  // as from a variable that is not set; it must not come to mean the default
-  if (acl === '') throw new UsageError('--acl needs a name');
+  // An unset shell variable yields an empty name, which must not select the open default.
+  if (acl === '') throw new UsageError('--acl requires a name');
   return {
     ...(acl === undefined ? {} : { aclName: acl }),
     ...(shards === undefined ? {} : { numShards: count('shards') }),
@@ -104,23 +105,26 @@ async function findSnapshot({ client, namespace }: Kube, name: string): Promise<
       .toSorted((one, other) => timeOf(other).localeCompare(timeOf(one)))
       .slice(0, MOST_NAMED)
       .map(({ metadata }) => metadata.name);
-    const hint = newest.length > 0 ? `the newest are: ${newest.join(', ')}` : 'none is complete';
-    const message = `there is no Snapshot ${name} in namespace ${namespace}; ${hint}`;
+    const hint =
+      newest.length > 0
+        ? `newest Snapshots: ${newest.join(', ')}`
+        : 'the namespace has no complete Snapshots';
+    const message = `Snapshot ${name} not found in namespace ${namespace}; ${hint}`;
     throw new VerbError(message, EXIT.unknown);
   }
   const why = whyNotRestorable(found);
-  if (why !== null) throw new VerbError(`the Snapshot ${name} ${why}`);
+  if (why !== null) throw new VerbError(`Snapshot ${name} ${why}`);
   return found;
 }
 
-/** The spec before the options, and where it comes from in words. */
+/** Returns the spec that the overrides are applied to, and a phrase that describes its origin. */
 async function baseSpec(
   kube: Kube,
   snapshot: KubeObject,
   clusters: readonly KubeObject[],
   { like, acl }: GivenOptions,
 ): Promise<{ readonly spec: object; readonly note: string }> {
-  // by its id: a later cluster of the same name may admit other people
+  // Match by ID, because a newer cluster with the same name may admit different users.
   const [origin, clusterId] = stringAt(snapshot, 'status', 'manifest').split('/');
   const model =
     like === undefined
@@ -133,20 +137,22 @@ async function baseSpec(
   }
   if (acl === undefined) {
     const hasSuccessor = clusters.some(({ metadata }) => metadata.name === origin);
-    const successor = hasSuccessor ? ' (the present one of this name is another)' : '';
+    const successor = hasSuccessor
+      ? ' (the current cluster with that name is a different one)'
+      : '';
     throw new VerbError(
-      `the cluster ${origin} that was backed up is gone${successor}, and a backup has no users. ` +
-        'Say whose spec to take with --like CLUSTER, or who may connect with --acl NAME (open-access: everyone)',
+      `the source cluster ${origin} no longer exists${successor}, and a backup contains no users. ` +
+        'Use --like CLUSTER to copy the spec of another cluster, or --acl NAME to set the ACL (open-access admits every client).',
       EXIT.usage,
     );
   }
   return {
     spec: { numShards: listAt(snapshot, 'status', 'shards').length },
-    note: `the defaults, since ${origin} is gone: their memory and volumes, cluster mode, no encryption at rest, no nightly backups`,
+    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no encryption at rest, no nightly backups`,
   };
 }
 
-/** The operator would leave them alone, and the cluster would never start. It says so to who may not list them. */
+/** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
 async function refuseOldClaims({ client, namespace }: Kube, name: string): Promise<void> {
   const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
   const claims = await ifAllowed('claims', [], () =>
@@ -154,7 +160,7 @@ async function refuseOldClaims({ client, namespace }: Kube, name: string): Promi
   );
   if (claims === null || claims.items.length === 0) return;
   throw new VerbError(
-    `a former cluster ${name} has left its volumes, which may have newer data than the backup: choose another name. ` +
-      `To see them: kubectl get pvc -n ${namespace} -l ${LABELS.cluster}=${name}`,
+    `volumes of a previous cluster ${name} still exist and may hold newer data than the backup: choose another name. ` +
+      `To list them: kubectl get pvc -n ${namespace} -l ${LABELS.cluster}=${name}`,
   );
 }

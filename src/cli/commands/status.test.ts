@@ -20,11 +20,11 @@ const metrics = (role: string, used: number, more = ''): string =>
 
 async function failure(promise: Promise<unknown>): Promise<VerbError> {
   const error = await promise.then(() => null).catch((thrown: unknown) => thrown);
-  if (!(error instanceof VerbError)) throw new Error(`no VerbError but ${String(error)}`);
+  if (!(error instanceof VerbError)) throw new Error(`unexpected result: ${String(error)}`);
   return error;
 }
 
-test('a healthy cluster is a tree of shards and members, and the exit code is 0', async () => {
+test('a healthy cluster is printed as a tree of shards and members, with exit code 0', async () => {
   kube.putCluster();
   const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 3\n';
   kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, lag));
@@ -33,8 +33,8 @@ test('a healthy cluster is a tree of shards and members, and the exit code is 0'
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(stdout).toBe(`shop is healthy
 └─ shard 0001  available  slots 0-16383
-   ├─ shop-0001-001  primary  zone-a  available  512 KiB of 1.0 MiB (50 %)
-   ├─ shop-0001-002  replica  zone-b  available  256 KiB of 1.0 MiB (25 %)  3 entries behind
+   ├─ shop-0001-001  primary  zone-a  available  512 KiB of 1.0 MiB (50%)
+   ├─ shop-0001-002  replica  zone-b  available  256 KiB of 1.0 MiB (25%)  3 entries behind
    └─ shop-0001-l01  log      zone-c  available
 to connect:
   endpoint  shop.app.svc.cluster.local:6379
@@ -44,7 +44,7 @@ to connect:
   expect(exitCode).toBe(0);
 });
 
-test('the first line says what is wrong; what there is to do, and the latest events, follow', async () => {
+test('the first line states the problem, followed by remedies and recent events', async () => {
   kube.putCluster({}, (before) =>
     withCondition(
       withCondition(before, 'Ready', 'False', 'ShardUnavailable', 'no primary serves shard 0001'),
@@ -68,13 +68,13 @@ test('the first line says what is wrong; what there is to do, and the latest eve
   });
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(stdout.split('\n')[0]).toBe(
-    'shop is not served: no primary serves shard 0001; shop-0001-002: 0/3 nodes are available: 3 Insufficient memory',
+    'shop is unavailable: no primary serves shard 0001; shop-0001-002: 0/3 nodes are available: 3 Insufficient memory',
   );
   expect(stdout).toContain('Stalled (Unschedulable): shop-0001-002');
   expect(stdout).toContain('  → Add capacity, or change the resources, taints or selectors');
-  expect(stdout).toContain('its pod has no node: Insufficient memory');
+  expect(stdout).toContain('its pod cannot be scheduled: Insufficient memory');
   expect(stdout).toContain('3m  Warning  shop  shop-0001-002 has no node');
-  expect(stdout).toContain('not shown:\n  memory and lag: ');
+  expect(stdout).toContain('could not be read:\n  memory and lag: ');
   const asked = kube.server.requests
     .map(({ path }) => path)
     .filter((path) => path.includes(':9121'));
@@ -83,7 +83,7 @@ test('the first line says what is wrong; what there is to do, and the latest eve
   expect(exitCode).toBe(1);
 });
 
-test('a cause that is known stands in the first line, and nothing advises to wait for it', async () => {
+test('a known root cause is in the first line, and no remedy advises waiting', async () => {
   const pull = 'shop-0001-002: Back-off pulling image "typo"';
   kube.putCluster({}, (before) => {
     const missing = withCondition(before, 'QuorumHealthy', 'True', 'VoterMissing', 'one is gone');
@@ -91,12 +91,12 @@ test('a cause that is known stands in the first line, and nothing advises to wai
     return withCondition(silent, 'Stalled', 'True', 'ImageUnavailable', pull);
   });
   const { stdout } = await kube.run(status, ['shop']);
-  expect(stdout.split('\n')[0]).toBe(`shop is served, but one is gone; ${pull}`);
+  expect(stdout.split('\n')[0]).toBe(`shop is available, but one is gone; ${pull}`);
   expect(stdout).toContain('MembersReachable (Unreachable): no answer');
   expect(stdout.match(/→ .*/g)).toEqual([expect.stringMatching(/image/)]);
 });
 
-test('a pod that finds no node says what it asks for, and no volume is to grow for that', async () => {
+test('an unschedulable pod shows its memory request, without advice to enlarge the volume', async () => {
   kube.putCluster({}, (before) => {
     const forming = withCondition(before, 'Ready', 'False', 'Creating', 'it is being formed');
     const small = withCondition(forming, 'StorageFits', 'False', 'TooSmall', 'too small');
@@ -106,12 +106,12 @@ test('a pod that finds no node says what it asks for, and no volume is to grow f
   const containers = [{ resources: { requests: { memory: '200Gi' } } }];
   kube.putPod('shop-0001-002', { conditions: [scheduled] }, { containers });
   const { stdout } = await kube.run(status, ['shop']);
-  expect(stdout).toMatch(/^shop cannot be formed: Insufficient memory\n/);
-  expect(stdout).toContain('its pod, which asks for 200Gi of memory, has no node');
+  expect(stdout).toMatch(/^shop cannot be created: Insufficient memory\n/);
+  expect(stdout).toContain('its pod, which requests 200Gi of memory, cannot be scheduled');
   expect(stdout).not.toContain('StorageFits');
 });
 
-test('a member that does not answer is not called up to date', async () => {
+test('an unreachable member is not shown as up to date', async () => {
   kube.putCluster({}, (before) => ({
     ...before,
     shards: before.shards.map((shard) => ({
@@ -126,42 +126,42 @@ test('a member that does not answer is not called up to date', async () => {
   expect((await kube.run(status, ['shop'])).stdout).toMatch(/shop-0001-002 .* unreachable\n/);
 });
 
-test('a disk that is nearly full is named while it still takes writes', async () => {
+test('a nearly full disk is reported while it still accepts writes', async () => {
   kube.putCluster();
   const withRoom = async (bytes: number): Promise<string> => {
     const disk = `holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes ${bytes}\n`;
     kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
     return (await kube.run(status, ['shop'])).stdout;
   };
-  expect(await withRoom(99)).toContain('10 % of the disk is left for writes at shop-0001-001\n');
+  expect(await withRoom(99)).toContain('10% of the disk is free for writes on shop-0001-001\n');
   expect(await withRoom(100)).not.toContain('DiskNearlyFull');
 });
 
-test('a pod that is not ready shows, though the operator has not noticed or does not run', async () => {
+test('a failing pod is reported even if the operator has not noticed it', async () => {
   kube.putCluster();
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s' };
   const lastState = { terminated: { reason: 'OOMKilled', exitCode: 137 } };
   kube.putPod('shop-0001-002', { containerStatuses: [{ state: { waiting }, lastState }] });
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(stdout).toMatch(
-    /^shop is served, but not all members are well: shop-0001-002: CrashLoopBackOff: back-off 5m0s; it ended with OOMKilled \(exit code 137\)\n/,
+    /^shop is available, but a member is unhealthy: shop-0001-002: CrashLoopBackOff: back-off 5m0s; last terminated with OOMKilled \(exit code 137\)\n/,
   );
   expect(exitCode).toBe(1);
 });
 
-test('a disk without room shows, whether its pod is ready or not', async () => {
+test('a full disk is reported in preference to the pod status', async () => {
   kube.putCluster();
   kube.putPod('shop-0001-001', { conditions: [{ type: 'Ready', status: 'False', message: 'x' }] });
   const disk = 'holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes 0\n';
   kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
   const { stdout, exitCode } = await kube.run(status, ['shop']);
   expect(stdout).toMatch(
-    /^shop is served, but not all members are well: shop-0001-001: its disk is full/,
+    /^shop is available, but a member is unhealthy: shop-0001-001: its disk is full/,
   );
   expect(exitCode).toBe(1);
 });
 
-test('a slow disk is named with what to do, which is another thing when a majority is slow', async () => {
+test('a slow disk is reported with a remedy that depends on whether a majority is slow', async () => {
   kube.putCluster();
   const syncsIn = (member: string, role: string, seconds: number): void => {
     const usual = `holdfast_log_usual_sync_seconds ${seconds}\n`;
@@ -171,20 +171,20 @@ test('a slow disk is named with what to do, which is another thing when a majori
   syncsIn('002', 'replica', 0.25);
   const one = await kube.run(status, ['shop']);
   expect(one.stdout).toMatch(
-    /^shop is served, but the disk is slow at shop-0001-002 \(250 ms for a sync\)\n/,
+    /^shop is available, but the disk is slow on shop-0001-002 \(250 ms per sync\)\n/,
   );
   expect(one.stdout).toContain('kubectl holdfast rebuild -n app shop shop-0001-002\n');
   expect(one.exitCode).toBe(1);
   syncsIn('001', 'primary', 0.1);
   const most = await kube.run(status, ['shop']);
-  expect(most.stdout).toContain('Every write waits for one of these.');
+  expect(most.stdout).toContain('Every write waits for one of these disks.');
   expect(most.stdout).not.toContain('rebuild');
   syncsIn('002', 'replica', 0.002);
   expect(one.stdout).not.toContain('failover');
   expect((await kube.run(status, ['shop'])).stdout).toContain('failover -n app shop 0001');
 });
 
-test('-o json has the same for programs; without a name, of all clusters', async () => {
+test('-o json prints one cluster, or a list of all clusters if none is named', async () => {
   kube.putCluster();
   const one = JSON.parse((await kube.run(status, ['shop'], { output: 'json' })).stdout) as object;
   expect(one).toMatchObject({ name: 'shop', namespace: 'app', healthy: true, problems: [] });
@@ -192,24 +192,24 @@ test('-o json has the same for programs; without a name, of all clusters', async
   expect(all).toMatchObject({ items: [{ name: 'shop', shards: [{ name: '0001' }] }] });
 });
 
-test('a name that is not there is answered with those that are', async () => {
+test('the error for an unknown cluster lists the existing clusters', async () => {
   kube.putCluster();
   const { message, exitCode } = await failure(kube.run(status, ['shp']));
-  expect(message).toBe('there is no MemoryCluster shp in namespace app; there are: shop');
+  expect(message).toBe('MemoryCluster shp not found in namespace app; available clusters: shop');
   expect(exitCode).toBe(3);
 });
 
-test('a right that is missing is named', async () => {
+test('the error names a missing permission', async () => {
   const message =
     'memoryclusters.holdfast.dev is forbidden: User "jane" cannot list resource "memoryclusters" in API group ' +
     '"holdfast.dev" in the namespace "app"';
   kube.refuse = () => ({ status: 403, body: { kind: 'Status', reason: 'Forbidden', message } });
   expect((await failure(kube.run(status, []))).message).toBe(
-    'the right to list memoryclusters.holdfast.dev in namespace app is missing for jane',
+    'user jane lacks permission to list memoryclusters.holdfast.dev in namespace app',
   );
 });
 
-test('without the CRDs it says that Holdfast is not installed', async () => {
+test('without the CRDs, status reports that Holdfast is not installed', async () => {
   kube.refuse = () => ({ status: 404, body: {} });
   for (const operands of [[], ['shop']]) {
     expect((await failure(kube.run(status, operands))).message).toMatch(
@@ -218,7 +218,7 @@ test('without the CRDs it says that Holdfast is not installed', async () => {
   }
 });
 
-test('a kubeconfig that is not there, or has no such context, is said in words', async () => {
+test('a missing kubeconfig or context is reported clearly', async () => {
   const none = await failure(kube.run(status, [], { kubeconfig: `${kube.folder}/none` }));
   expect(none.message).toMatch(/^there is no kubeconfig: .*\/none does not exist/);
   const other = await failure(kube.run(status, [], { context: 'prod' }));

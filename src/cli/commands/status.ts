@@ -1,4 +1,4 @@
-/** `holdfast status`: how clusters are, as a tree, and why. */
+/** `holdfast status`: prints the health of clusters, with their shards, members and problems. */
 import type { KubeObject } from '#kube/object.ts';
 import {
   clustersIn,
@@ -33,14 +33,14 @@ what is wrong, what is being done, and what there is to do about it. It ends wit
     watch: { type: 'boolean', short: 'w' },
   },
   async run(options, operands) {
-    if (operands.length > 1) throw new UsageError('status takes one cluster, or none for all');
+    if (operands.length > 1) throw new UsageError('status accepts at most one cluster name');
     const [name] = operands;
     if (name !== undefined && options['all-namespaces'] === true) {
-      throw new UsageError('--all-namespaces goes without a name');
+      throw new UsageError('--all-namespaces cannot be used with a cluster name');
     }
     const asJson = wantsJson(options);
     if (asJson && options['watch'] === true)
-      throw new UsageError('--watch is for people, not json');
+      throw new UsageError('--watch cannot be used with --output json');
     await withKube(options, async (kube) => {
       const all = () => picturesOf(kube, name, options);
       if (options['watch'] === true) return watch(all, options);
@@ -55,8 +55,8 @@ what is wrong, what is being done, and what there is to do about it. It ends wit
 
 function nothing({ namespace }: Kube, options: GivenOptions): string {
   return options['all-namespaces'] === true
-    ? 'there is no MemoryCluster'
-    : `there is no MemoryCluster in namespace ${namespace}`;
+    ? 'no MemoryClusters found'
+    : `no MemoryClusters found in namespace ${namespace}`;
 }
 
 function textOf(clusters: readonly ClusterPicture[], options: GivenOptions): string {
@@ -80,7 +80,7 @@ async function picturesOf(
   return pictures;
 }
 
-/** All that is told of one cluster. */
+/** Reads the pods, events and metrics of a cluster. Data that cannot be read is listed in the view's `hidden`. */
 export async function look(kube: Kube, object: KubeObject): Promise<ClusterPicture> {
   const { name, namespace = kube.namespace } = object.metadata;
   const hidden: string[] = [];
@@ -104,7 +104,7 @@ async function watch(all: () => Promise<ClusterPicture[]>, options: GivenOptions
   let before = '';
   for (;;) {
     const text = textOf(await all(), options);
-    // a terminal shows one picture, a file has one for each change
+    // A terminal is redrawn in place. A file or pipe receives the output only when it changes.
     if (process.stdout.isTTY) process.stdout.write(`\u001b[H\u001b[2J${text}`);
     else if (text !== before) process.stdout.write(`${text}\n`);
     before = text;

@@ -1,4 +1,4 @@
-/** `holdfast top`: what the shards of a cluster have to do. */
+/** `holdfast top`: prints the load of each shard of a cluster. */
 import {
   findCluster,
   KUBE_OPTIONS,
@@ -12,7 +12,7 @@ import { TERMINAL } from '#cli/paint.ts';
 import { EXIT, type Verb, VerbError } from '#cli/verb.ts';
 import { loadLines, loadOf } from '#cli/words/load.ts';
 
-/** Long enough that a few commands more or less do not show. */
+/** The time between the two scrapes. It is long enough for a stable command rate. */
 const BETWEEN_MS = 1000;
 
 export const top: Verb = {
@@ -31,7 +31,7 @@ slowest of its disks takes for a sync while somebody writes, from the metrics of
       const before = await figuresOfMembers(kube, pods ?? new Map(), hidden);
       const fromMs = performance.now();
       if (before.size === 0) {
-        throw new VerbError(hidden.join('\n') || `no member of ${name} runs`, EXIT.unknown);
+        throw new VerbError(hidden.join('\n') || `no member of ${name} is running`, EXIT.unknown);
       }
       await new Promise((resolve) => setTimeout(resolve, BETWEEN_MS));
       const after = await figuresOfMembers(kube, pods ?? new Map(), hidden);

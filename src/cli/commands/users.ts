@@ -1,4 +1,4 @@
-/** `holdfast users`: who may do what in a cluster, and whether the passwords are there and in force. */
+/** `holdfast users`: prints the users of a cluster, their permissions and whether their passwords are applied. */
 import { isNotFound } from '#kube/errors.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';

@@ -1,4 +1,4 @@
-/** A Kubernetes for tests of verbs: the fake API server, a kubeconfig that leads to it, and a cluster that serves. */
+/** A test fixture for subcommands: a fake API server, a kubeconfig for it, and a healthy cluster. */
 import type { ServerResponse } from 'node:http';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,11 +30,11 @@ export class Kubernetes {
   readonly server = new FakeApiServer();
   readonly folder = mkdtempSync(join(tmpdir(), 'holdfast-kube-'));
   readonly kubeconfig = join(this.folder, 'config');
-  /** What members serve to Prometheus, by the name of the pod. */
+  /** The Prometheus metrics of each member, by pod name. */
   readonly metrics = new Map<string, string>();
-  /** What their pods have written. */
+  /** The log of each pod. */
   readonly logs = new Map<string, string>();
-  /** Answers before all else; null: as usual. */
+  /** Overrides the response to a request. Returns null to use the normal response. */
   refuse: (request: SeenRequest) => { readonly status: number; readonly body: object } | null =
     () => null;
 
@@ -65,7 +65,7 @@ export class Kubernetes {
     return 'handled';
   }
 
-  /** A cluster `shop` that serves, with its pods; `change` may break its status. */
+  /** Stores a healthy cluster `shop` and its pods. `change` can modify its status. */
   putCluster(
     input: ClusterInput = {},
     change: (status: MemoryClusterStatus) => MemoryClusterStatus = (status) => status,
@@ -91,7 +91,7 @@ export class Kubernetes {
     this.server.put(PODS, { apiVersion: 'v1', kind: 'Pod', metadata, spec, status });
   }
 
-  /** Runs a verb as the command line does, but for the process. */
+  /** Runs a subcommand in this process and captures its output and exit code. */
   async run(verb: Verb, operands: readonly string[], options: GivenOptions = {}): Promise<Said> {
     const stdout: string[] = [];
     const stderr: string[] = [];
@@ -116,7 +116,7 @@ export class Kubernetes {
   }
 }
 
-/** A condition with another state, reason and message. */
+/** Returns the status with one condition replaced or added. */
 export function withCondition(
   status: MemoryClusterStatus,
   type: string,
@@ -126,7 +126,7 @@ export function withCondition(
 ): MemoryClusterStatus {
   const before = status.conditions.find((condition) => condition.type === type);
   const condition = { type, status: holds, reason, message, lastTransitionTime: NOW };
-  invariant(before !== undefined || holds === 'True', `${type} is always there`);
+  invariant(before !== undefined || holds === 'True', `the status has no ${type} condition`);
   return {
     ...status,
     conditions: [...status.conditions.filter((one) => one !== before), condition],

@@ -1,4 +1,4 @@
-/** Who may do what in a cluster, as its ACL and Users say, and what the operator has made of them. */
+/** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { columns } from './paint.ts';
@@ -7,45 +7,48 @@ import type { Paint } from './paint.ts';
 export interface AccessFacts {
   readonly cluster: KubeObject;
   readonly aclName: string;
-  /** null: there is none, or the cluster is open. */
+  /** Null if the ACL does not exist or the cluster uses `open-access`. */
   readonly acl: KubeObject | null;
   readonly users: readonly KubeObject[];
 }
 
 export interface UserAccess {
   readonly name: string;
+  /** The access string. */
   readonly may: string;
-  /** `1 of 2` that are asked for are in force; `none needed`. */
+  /** The applied and the requested number of passwords, such as `1 of 2`, or `none needed`. */
   readonly passwords: string;
   readonly ready: boolean;
   readonly message: string;
 }
 
+/** The JSON output of `holdfast users`, so its property names must not change. */
 export interface Access {
   readonly acl: string;
   readonly users: readonly UserAccess[];
+  /** True if every member has applied the ACL and all its users are ready. */
   readonly inForce: boolean;
-  /** What else there is to know, in words. */
+  /** Additional messages for the reader. */
   readonly notes: readonly string[];
 }
 
 export function accessOf({ cluster, aclName, acl, users }: AccessFacts): Access {
   if (aclName === 'open-access') {
     const from = stringAt(cluster, 'status', 'reachableFrom');
-    const notes = [`everybody may do everything, without a password; it is reached from ${from}`];
+    const notes = [`every client has full access without a password; reachable from ${from}`];
     return { acl: aclName, users: [], inForce: true, notes };
   }
   const synced = listAt(cluster, 'status', 'conditions').find(
     (one) => stringAt(one, 'type') === 'ACLSynced',
   );
   const isSynced = stringAt(synced, 'status') === 'True';
-  const notes = [stringAt(synced, 'message') || 'the operator has not looked at it yet'];
+  const notes = [stringAt(synced, 'message') || 'not reconciled by the operator yet'];
   if (acl === null) {
     return {
       acl: aclName,
       users: [],
       inForce: false,
-      notes: [`there is no ACL ${aclName}`, ...notes],
+      notes: [`ACL ${aclName} does not exist`, ...notes],
     };
   }
   const found = listAt(acl, 'spec', 'userNames').map((name): UserAccess => {
@@ -53,7 +56,7 @@ export function accessOf({ cluster, aclName, acl, users }: AccessFacts): Access 
     return user === undefined ? missing(String(name)) : accessOfUser(user);
   });
   if (!found.some(({ name }) => name === 'default')) {
-    notes.push('default is off: clients have to say who they are');
+    notes.push('the default user is disabled: clients must log in with a user name');
   }
   const isOff = (one: UserAccess): boolean => one.name === 'default' && one.may === 'off';
   const inForce = isSynced && found.every((one) => one.ready || isOff(one));
@@ -63,8 +66,8 @@ export function accessOf({ cluster, aclName, acl, users }: AccessFacts): Access 
 function missing(name: string): UserAccess {
   const message =
     name === 'default'
-      ? 'clients have to say who they are: there is no User default'
-      : `there is no User ${name}`;
+      ? 'User default does not exist: clients must log in with a user name'
+      : `User ${name} does not exist`;
   return { name, may: 'off', passwords: '', ready: false, message };
 }
 
@@ -80,19 +83,20 @@ function accessOfUser(user: KubeObject): UserAccess {
     passwords:
       asked === 0 ? 'none needed' : `${numberAt(user, 'status', 'passwordCount')} of ${asked}`,
     ready: isReady,
-    message: isReady ? '' : stringAt(ready, 'message') || 'the operator has not looked at it yet',
+    message: isReady ? '' : stringAt(ready, 'message') || 'not reconciled by the operator yet',
   };
 }
 
 export function accessLines(cluster: string, access: Access, paint: Paint): string[] {
   const { acl, users, inForce, notes } = access;
-  const head = inForce ? paint.good('is in force') : paint.bad('is not in force as it stands');
+  const head = inForce ? paint.good('is applied') : paint.bad('is not fully applied');
   const rows = users.map(({ name, may, passwords, ready, message }) => [
     name,
     ready ? 'ready' : may === 'off' && name === 'default' ? 'off' : 'not ready',
     passwords,
     ready ? may : message,
   ]);
-  const table = rows.length === 0 ? [] : columns([['USER', 'STATE', 'PASSWORDS', 'MAY'], ...rows]);
+  const table =
+    rows.length === 0 ? [] : columns([['USER', 'STATE', 'PASSWORDS', 'ACCESS'], ...rows]);
   return [`${paint.strong(cluster)} ACL ${acl} ${head}`, ...table, ...notes];
 }

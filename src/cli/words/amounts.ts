@@ -1,6 +1,6 @@
-/** Amounts for people. */
+/** Formats sizes and ages in human-readable units. */
 
-/** `1.2 MiB`, `85 KiB`. */
+/** Formats a size, such as `1.2 MiB` or `85 KiB`. */
 export function size(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const unit = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
@@ -8,7 +8,7 @@ export function size(bytes: number): string {
   return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`;
 }
 
-/** How long ago: `5s`, `3m`, `2h`, `4d`, as kubectl says it. */
+/** Formats the age of a timestamp as kubectl does: `5s`, `3m`, `2h`, `4d`. */
 export function ago(time: string, nowMs: number): string {
   const seconds = Math.max(0, Math.round((nowMs - Date.parse(time)) / 1000));
   if (Number.isNaN(seconds)) return '?';

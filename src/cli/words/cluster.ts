@@ -1,6 +1,6 @@
 /**
- * What is told of a cluster: its objects as the API server has them, and figures of its members, in one picture.
- * Whatever could not be read is left out of it, and said.
+ * Combines a MemoryCluster, its pods, its events and its members' metrics into one view of the cluster's health. The
+ * view is the JSON output of `holdfast status`, so its property names must not change.
  */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
@@ -11,7 +11,7 @@ import { connectionSecretName } from '#api/names.ts';
 import type { MemberFigures } from './metrics.ts';
 import type { PodPicture } from './pods.ts';
 
-/** The parts of a MemoryCluster that are told of; any may be missing. */
+/** The parts of a MemoryCluster that the view uses. Any status field may be missing. */
 export interface ClusterObject {
   readonly metadata: {
     readonly name: string;
@@ -33,12 +33,12 @@ export interface EventPicture {
 
 export interface Seen {
   readonly object: ClusterObject;
-  /** By name of the member; null: they may not be read. */
+  /** The pods by member name, or null if they could not be read. */
   readonly pods: ReadonlyMap<string, PodPicture> | null;
   readonly figures: ReadonlyMap<string, MemberFigures>;
-  /** The newest first. */
+  /** Newest first. */
   readonly events: readonly EventPicture[];
-  /** What could not be read, and why. */
+  /** The data that could not be read, each with the reason. */
   readonly hidden: readonly string[];
 }
 
@@ -46,7 +46,7 @@ export interface Finding {
   readonly condition: string;
   readonly reason: string;
   readonly message: string;
-  /** What there is to do about it; '' where there is nothing. */
+  /** The suggested fix, or '' if there is none. */
   readonly remedy: string;
 }
 
@@ -55,12 +55,12 @@ export interface MemberPicture {
   readonly role: string;
   readonly zone: string;
   readonly state: string;
-  /** Entries that its log is behind; null: unknown, or it is the primary. */
+  /** The replication lag in log entries. Null for the primary, or if unknown. */
   readonly lagEntries: number | null;
   readonly memoryBytes: number | null;
-  /** null: unknown, or no limit. */
+  /** Null if unknown or unlimited. */
   readonly maxmemoryBytes: number | null;
-  /** What is wrong with its pod or disk; '' when nothing is. */
+  /** The problem with the member's pod or disk, or '' if there is none. */
   readonly trouble: string;
 }
 
@@ -75,25 +75,25 @@ export interface ClusterPicture {
   readonly namespace: string;
   readonly name: string;
   readonly healthy: boolean;
-  /** How it is, after its name: `is healthy`. */
+  /** A phrase that follows the cluster name, such as `is healthy`. */
   readonly summary: string;
   readonly phase: string;
   readonly endpoint: string;
-  /** For clients that know no clusters; '' with several shards. */
+  /** The endpoint for clients without cluster support, or '' if there are several shards. */
   readonly primaryEndpoint: string;
   /** The Secret with host, port and CA. */
   readonly connectionSecret: string;
   readonly problems: readonly Finding[];
-  /** What is being done, and what it waits for. */
+  /** The operations in progress, and what they are waiting for. */
   readonly underWay: readonly string[];
-  /** What could be better. */
+  /** Warnings that do not make the cluster unhealthy. */
   readonly advice: readonly Finding[];
   readonly shards: readonly ShardPicture[];
   readonly events: readonly EventPicture[];
   readonly hidden: readonly string[];
 }
 
-/** Whose status `False` means that something is wrong, the worst first. */
+/** The conditions that report a problem when they are `False`, most severe first. */
 const PROBLEMS = [
   'Ready',
   'QuorumHealthy',
@@ -105,18 +105,18 @@ const PROBLEMS = [
   'BackupHealthy',
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread'];
-/** What passes by itself, or was asked for. */
+/** Reasons that are transient or expected, and therefore not problems. */
 const CALM_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
 
-/** Of a disk, from 0 to 1. */
+/** A disk is nearly full if less than this fraction is free. */
 const TIGHT_SHARE = 0.1;
-const DISK_FULL = 'its disk is full: raise storage.size, or delete keys';
+const DISK_FULL = 'its disk is full: increase storage.size or delete keys';
 
 const WAITS: Readonly<Record<string, string>> = {
   MaintenanceWindow: 'the maintenance window',
   MembersHealthy: 'all members to be healthy',
-  OtherClusters: 'other clusters, which get the new image first',
-  NamesKnown: 'every client to know the new names of the members',
+  OtherClusters: 'other clusters to get the new image first',
+  NamesKnown: 'all clients to learn the new member names',
 };
 
 export function pictureOf(seen: Seen): ClusterPicture {
@@ -171,7 +171,7 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   );
   found.push(...conditions.filter(isDiskFull));
   const stalled = conditions.filter(({ type, status }) => type === 'Stalled' && status === 'True');
-  // several conditions may say the same of one cause
+  // Several conditions can report the same cause.
   const reasons = new Set<string>();
   return [...found.slice(0, 1), ...stalled, ...found.slice(1)].map(findingOf).filter((finding) => {
     const isNew = !reasons.has(finding.reason);
@@ -184,7 +184,7 @@ function isStalled({ condition }: Finding): boolean {
   return condition === 'Stalled';
 }
 
-/** Where the cause is known, its symptoms advise neither to wait nor to look at the network. */
+/** If the root cause is known, drops the remedies of its symptoms that advise waiting or checking the network. */
 function withoutGuesses(
   problems: readonly Finding[],
   members: readonly MemberPicture[],
@@ -205,7 +205,7 @@ function withoutGuesses(
 const WARNINGS = ['CPULimited', 'ProtectionIncomplete'];
 
 function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
-  // the memory that volumes are too small for may be the very mistake, and a volume never shrinks
+  // An unschedulable pod may request too much memory by mistake. Do not advise a volume to match: it cannot shrink.
   const findsNoNode = conditions.some(({ reason }) => reason === 'Unschedulable');
   const holds = (one: ConditionValue): boolean =>
     !isDiskFull(one) && !(findsNoNode && one.reason === 'TooSmall');
@@ -215,20 +215,20 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   ].map(findingOf);
 }
 
-/** Those that take writes yet, but not for long. */
+/** Reports disks that still accept writes but are nearly full. */
 function tightDisks({ figures }: Seen): readonly Finding[] {
   const tight = [...figures].filter(
     ([, { roomShare }]) => roomShare > 0 && roomShare < TIGHT_SHARE,
   );
   if (tight.length === 0) return [];
   const names = tight.map(([name]) => name).sort();
-  const message = `less than ${TIGHT_SHARE * 100} % of the disk is left for writes at ${names.join(', ')}`;
+  const message = `less than ${TIGHT_SHARE * 100}% of the disk is free for writes on ${names.join(', ')}`;
   const remedy =
-    'Raise storage.size before writes are refused, or see what else lies on the volume.';
+    'Increase storage.size before writes are rejected, or check what else is stored on the volume.';
   return [{ condition: 'Disks', reason: 'DiskNearlyFull', message, remedy }];
 }
 
-/** No condition tells of these: the operator does nothing about them, and waits for none. */
+/** Reports slow disks. No condition covers them, because the operator does not act on disk latency. */
 function slowDisks({ object, figures }: Seen): readonly Finding[] {
   const { name: cluster, namespace = 'default' } = object.metadata;
   return (object.status?.shards ?? []).flatMap(({ name: shard, members }): Finding[] => {
@@ -237,21 +237,21 @@ function slowDisks({ object, figures }: Seen): readonly Finding[] {
       return seconds < SLOW_SYNC_SECONDS ? [] : [{ name, ms: Math.round(seconds * 1000) }];
     });
     if (slow.length === 0) return [];
-    const named = slow.map(({ name, ms }) => `${name} (${ms} ms for a sync)`).join(', ');
+    const named = slow.map(({ name, ms }) => `${name} (${ms} ms per sync)`).join(', ');
     const relief =
       slow.some(({ name }) => figures.get(name)?.role === 'primary') &&
       members.some(({ role }) => role === 'replica')
-        ? `Under much load clients wait for the primary: have it hand over (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
+        ? `Under heavy load, clients wait for the primary's disk: switch to a replica (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
         : '';
     const remedy =
       slow.length * 2 < members.length
         ? relief +
-          'See what else uses that disk or its node, and whether the volume is at its limit of IOPS or throughput. ' +
-          `For another volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
-        : 'Every write waits for one of these. Give the volumes more IOPS or throughput, or spread the writes with ' +
-          'more shards (numShards).';
+          'Check what else uses that disk or its node, and whether the volume has reached its IOPS or throughput limit. ' +
+          `To replace the volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
+        : 'Every write waits for one of these disks. Give the volumes more IOPS or throughput, or spread the writes ' +
+          'over more shards (numShards).';
     return [
-      { condition: 'Disks', reason: 'DiskSlow', message: `the disk is slow at ${named}`, remedy },
+      { condition: 'Disks', reason: 'DiskSlow', message: `the disk is slow on ${named}`, remedy },
     ];
   });
 }
@@ -275,22 +275,22 @@ function summaryOf(
 ): string {
   if (metadata.deletionTimestamp !== undefined) return 'is being deleted';
   if (conditions.length === 0) {
-    return 'has not been seen by the operator yet: if that lasts, see that the operator runs';
+    return 'has not been reconciled yet: if this persists, check that the operator is running';
   }
   const ready = conditions.find(({ type }) => type === 'Ready');
   const [first, second] = problems;
   if (first === undefined) {
-    if (troubled.length > 0) return `is served, but not all members are well: ${troubled[0]}`;
-    return status?.phase === 'updating' ? 'is healthy, and being changed' : 'is healthy';
+    if (troubled.length > 0) return `is available, but a member is unhealthy: ${troubled[0]}`;
+    return status?.phase === 'updating' ? 'is healthy and being updated' : 'is healthy';
   }
   const cause = second !== undefined && isStalled(second) ? second.message : '';
   const all = cause === '' ? first.message : `${first.message}; ${cause}`;
-  if (ready?.status === 'True') return `is served, but ${all}`;
+  if (ready?.status === 'True') return `is available, but ${all}`;
   if (ready?.reason === 'Creating') {
-    return cause === '' ? 'is being formed' : `cannot be formed: ${cause}`;
+    return cause === '' ? 'is being created' : `cannot be created: ${cause}`;
   }
-  if (ready?.reason === 'Suspended') return 'is suspended: no member runs';
-  return `is not served: ${all}`;
+  if (ready?.reason === 'Suspended') return 'is suspended: no member is running';
+  return `is unavailable: ${all}`;
 }
 
 function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly ConditionValue[]) {
@@ -308,26 +308,26 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
   const { resharding, members = [], image, waitingFor, notBefore } = pendingUpdates ?? {};
   if (resharding !== undefined) {
     const all = resharding.slots === undefined ? '' : ` of ${resharding.slots} slots`;
-    lines.push(`${Math.floor(resharding.progressPercentage)} %${all} have moved`);
+    lines.push(`${Math.floor(resharding.progressPercentage)}%${all} migrated`);
   }
   if (restore?.progressPercentage !== undefined && restore.progressPercentage < 100) {
-    lines.push(`the members have ${restore.progressPercentage} % of the backup`);
+    lines.push(`${restore.progressPercentage}% of the backup restored`);
   }
-  if (image !== undefined) lines.push(`all members will get the image ${image}`);
-  else if (members.length > 0) lines.push(`still to be restarted: ${members.join(', ')}`);
+  if (image !== undefined) lines.push(`all members will be upgraded to the image ${image}`);
+  else if (members.length > 0) lines.push(`restart pending for: ${members.join(', ')}`);
   if (waitingFor !== undefined) {
     const window = waitingFor === 'MaintenanceWindow' && status.effective?.maintenanceWindow;
     const when = window ? ` (${window} UTC)` : '';
-    lines.push(`this waits for ${WAITS[waitingFor] ?? waitingFor}${when}`);
+    lines.push(`waiting for ${WAITS[waitingFor] ?? waitingFor}${when}`);
   }
   if (notBefore !== undefined) {
     const { name, namespace = 'default' } = metadata;
     lines.push(
-      `it opens at ${notBefore}; to begin at once: kubectl holdfast apply-now -n ${namespace} ${name}`,
+      `the window opens at ${notBefore}; to start now: kubectl holdfast apply-now -n ${namespace} ${name}`,
     );
   }
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0) && conditions.length > 0) {
-    lines.push('the operator has not seen the latest change of the object yet');
+    lines.push('the operator has not reconciled the latest change yet');
   }
   return [...new Set(lines)];
 }
@@ -353,11 +353,11 @@ function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPictu
         role: found?.role || member.role || member.kind,
         zone: member.zone ?? '',
         state: member.state,
-        // who is gone lacks nothing while nothing is written
+        // An unreachable member has a lag of 0 while the shard is idle, which would be misleading.
         lagEntries: member.state === 'unreachable' ? null : (lag[member.name] ?? null),
         memoryBytes: isData && found !== undefined ? found.memoryBytes : null,
         maxmemoryBytes: isData && limit > 0 ? limit : null,
-        // the pod of a member without room does not say so
+        // The pod status does not report a full disk.
         trouble: missing
           ? 'it has no pod'
           : found?.roomShare === 0

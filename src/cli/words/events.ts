@@ -1,4 +1,4 @@
-/** Which Events tell something of a cluster, and what. */
+/** Selects and summarizes the Kubernetes Events of a cluster. */
 import { numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { EventPicture } from './cluster.ts';
@@ -6,7 +6,7 @@ import type { EventPicture } from './cluster.ts';
 const SHOWN = 5;
 const RECENT_MS = 3_600_000;
 
-/** The last ones of an hour, the newest first: all of the cluster, and warnings of what belongs to it. */
+/** Returns the last hour's latest events, newest first: all events of the cluster, and warnings of its resources. */
 export function latestEvents(
   events: readonly KubeObject[],
   cluster: string,
@@ -20,7 +20,7 @@ export function latestEvents(
     .slice(0, SHOWN);
 }
 
-/** Members, claims and all else that a cluster has are named after it, with the number of their shard. */
+/** Returns true if the event is about the cluster. Its resources are named `<cluster>-<shard number>…`. */
 export function concerns(event: KubeObject, cluster: string): boolean {
   const name = stringAt(event, 'regarding', 'name');
   if (name === cluster) return stringAt(event, 'regarding', 'kind') === 'MemoryCluster';

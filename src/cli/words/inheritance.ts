@@ -1,15 +1,15 @@
-/** What a restored cluster takes over from the spec of another one: all but what would put it in that one's way. */
+/** Copies a cluster's spec for a restored cluster, without the fields that must not be shared between the two. */
 import { fieldAt, isRecord } from '#kube/object.ts';
 
 const NOT_INHERITED = [
-  // how that one began; with adopted volumes the backup would not be read at all
+  // The source's initial data. With adopted volumes, the backup would not be read at all.
   'snapshotName',
   'restoreFrom',
   'storage.adoptClusterId',
-  // the new one would never start
+  // The new cluster would never start.
   'paused',
   'suspend',
-  // names and addresses that are that one's
+  // Names and addresses that belong to the source.
   'description',
   'finalSnapshotName',
   'tls.secretName',
@@ -21,7 +21,7 @@ const NOT_INHERITED = [
 
 export interface Inheritance {
   readonly spec: Readonly<Record<string, unknown>>;
-  /** Fields that were set, and are left out. */
+  /** The fields that were set in the source but not copied. */
   readonly leftOut: readonly string[];
 }
 

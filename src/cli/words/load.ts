@@ -1,4 +1,4 @@
-/** What each shard has to do, out of two looks at the figures of its members. */
+/** Computes the load of each shard from two scrapes of its members' metrics. */
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { size } from './amounts.ts';
@@ -9,14 +9,14 @@ import type { Paint } from './paint.ts';
 export interface ShardLoad {
   readonly shard: string;
   readonly primary: string;
-  /** Of all members, in a second. */
+  /** The sum over all members. */
   readonly commandsPerSecond: number;
-  /** Of the member that uses most. */
+  /** The maximum over all members. */
   readonly memoryBytes: number;
   readonly maxmemoryBytes: number;
   readonly keys: number;
   readonly connections: number;
-  /** The member whose disk takes longest to sync the log, and its mean time; null: nobody has written. */
+  /** The member with the highest mean log sync time. Null if there were no writes. */
   readonly slowestDisk: { readonly member: string; readonly syncMs: number } | null;
 }
 
@@ -36,14 +36,14 @@ export function loadOf(
     });
     const most = (key: 'memoryBytes' | 'maxmemoryBytes' | 'keys'): number =>
       Math.max(0, ...found.map(({ now }) => now[key]));
-    // a member that was started again counts from 0
+    // A restarted member's counter starts again at 0.
     const ran = found.map(({ now, was }) =>
       was === undefined ? 0 : Math.max(0, now.commandsTotal - was.commandsTotal),
     );
     const disks = found.flatMap(({ name, now, was }) => {
       const syncs = now.syncs - (was?.syncs ?? now.syncs);
       if (syncs <= 0) {
-        // the slowest of all may have ended no sync between the looks
+        // A very slow disk may have completed no sync between the two scrapes.
         const syncMs = now.usualSyncSeconds * 1000;
         return syncMs === 0 ? [] : [{ member: name, syncMs }];
       }

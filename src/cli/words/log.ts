@@ -1,30 +1,30 @@
-/** The log of a member, an object in JSON a line, as text for people. */
+/** Parses the JSON log lines of members and merges them by time. */
 import { isRecord } from '#kube/object.ts';
 import type { Paint } from './paint.ts';
 
 export interface LogLine {
-  /** RFC 3339, or that of the line before; '' when there was none. */
+  /** RFC 3339. A line without a time inherits that of the previous line, or '' if it is the first. */
   readonly time: string;
   readonly member: string;
   readonly raw: string;
-  /** null: a line that is no object, such as a stack of V8. */
+  /** Null if the line is not a JSON object, such as a V8 stack trace. */
   readonly fields: Readonly<Record<string, unknown>> | null;
 }
 
-/** @param before the time of the line before, for one that has none */
+/** @param before the time of the previous line, which is used if this line has none. */
 export function logLine(raw: string, member: string, before: string): LogLine {
   let fields: Record<string, unknown> | null = null;
   try {
     const parsed: unknown = JSON.parse(raw);
     if (isRecord(parsed)) fields = parsed;
   } catch {
-    // shown as it is
+    // The line is shown unchanged.
   }
   const time = fields?.['time'];
   return { time: typeof time === 'string' ? time : before, member, raw, fields };
 }
 
-/** All in the order of time; those of one member stay as they are. */
+/** Merges logs by time. The sort is stable, so lines with equal times keep their order. */
 export function merged(logs: readonly (readonly LogLine[])[]): readonly LogLine[] {
   return logs.flat().toSorted((one, other) => compare(one.time, other.time));
 }
@@ -41,7 +41,7 @@ const LEVELS: Readonly<Record<number, string>> = {
   50: 'error',
   60: 'fatal',
 };
-/** What each line of a cluster repeats. */
+/** Fields that are shown separately or are the same on every line. */
 const KNOWN = new Set([
   'level',
   'time',

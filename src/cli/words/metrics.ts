@@ -1,4 +1,4 @@
-/** Reads the figures of a member out of what it serves to Prometheus. */
+/** Extracts a member's key metrics from its Prometheus exposition text. */
 
 export interface Sample {
   readonly name: string;
@@ -9,7 +9,7 @@ export interface Sample {
 const LINE = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)/;
 const LABEL = /([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"/g;
 
-/** Samples whose names begin with `holdfast_`. */
+/** Parses the samples whose names start with `holdfast_`. */
 export function samplesOf(text: string): readonly Sample[] {
   return text.split('\n').flatMap((line) => {
     const [, name, labels = '', value] = (line.startsWith('holdfast_') && LINE.exec(line)) || [];
@@ -22,23 +22,23 @@ export function samplesOf(text: string): readonly Sample[] {
   });
 }
 
-/** What people ask of a member. */
+/** The metrics that the cluster and load views use. */
 export interface MemberFigures {
   readonly role: string;
   readonly memoryBytes: number;
-  /** 0: no limit. */
+  /** 0 means no limit. */
   readonly maxmemoryBytes: number;
   readonly keys: number;
   readonly connections: number;
   readonly commandsTotal: number;
-  /** How many entries the logs of others are behind, by name; only the primary knows. */
+  /** The replication lag of each peer in log entries, by name. Only the primary reports it. */
   readonly lag: Readonly<Record<string, number>>;
-  /** The part of the disk that writes may still take, from 0 to 1; 1 where there is no log yet. */
+  /** The fraction of the disk that is free for writes, from 0 to 1. It is 1 if the member has no log yet. */
   readonly roomShare: number;
-  /** Syncs of the log since its start, and how long they took in all. */
+  /** The number of log syncs since the member started, and their total duration. */
   readonly syncs: number;
   readonly syncSeconds: number;
-  /** What one takes at present; 0: unknown. */
+  /** The current typical duration of a sync, or 0 if unknown. */
   readonly usualSyncSeconds: number;
 }
 
@@ -58,7 +58,7 @@ export function figuresOf(text: string): MemberFigures {
     lag: Object.fromEntries(
       named('replication_lag_entries').map(({ labels, value }) => [labels['peer'] ?? '', value]),
     ),
-    // a member that is not formed has no log, and says 0 of both
+    // A member that has not joined a shard has no log and reports 0 for both metrics.
     roomShare: diskBytes === 0 ? 1 : sum('log_room_bytes') / diskBytes,
     usualSyncSeconds: sum('log_usual_sync_seconds'),
     syncs: sum('log_sync_duration_seconds_count'),

@@ -1,4 +1,5 @@
-/** Emphasis, where there is somebody to see it; what it is, the terminal decides. */
+/** Text styles and column layout for terminal output. */
+
 export interface Paint {
   readonly good: (text: string) => string;
   readonly bad: (text: string) => string;
@@ -8,10 +9,10 @@ export interface Paint {
 }
 
 const same = (text: string): string => text;
-/** For pipes, files and tests. */
+/** Applies no styles. Used for files and tests. */
 export const PLAIN: Paint = { good: same, bad: same, warn: same, strong: same, faint: same };
 
-/** Rows as columns, each as wide as its longest cell; what is painted is painted afterwards. */
+/** Aligns rows in columns. Widths are measured before `paint` adds escape codes. */
 export function columns(
   rows: readonly (readonly string[])[],
   paint: (cell: string, column: number, row: number) => string = same,

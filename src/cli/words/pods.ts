@@ -1,4 +1,4 @@
-/** What is told of the pod of a member. */
+/** Summarizes the state of a member's pod. */
 import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 
@@ -6,7 +6,7 @@ export interface PodPicture {
   readonly name: string;
   readonly ready: boolean;
   readonly restarts: number;
-  /** Why it does not serve, in the words of Kubernetes; '' when it does. */
+  /** The reason that the pod is not ready, or '' if it is ready. */
   readonly trouble: string;
 }
 
@@ -27,19 +27,19 @@ function conditionOf(pod: KubeObject, type: string): unknown {
 }
 
 function troubleOf(pod: KubeObject, container: unknown, message: string): string {
-  if (pod.metadata.deletionTimestamp !== undefined) return 'its pod is being stopped';
+  if (pod.metadata.deletionTimestamp !== undefined) return 'its pod is terminating';
   const scheduled = conditionOf(pod, 'PodScheduled');
   if (stringAt(scheduled, 'status') === 'False') {
     const [first] = listAt(pod, 'spec', 'containers');
     const memory = stringAt(first, 'resources', 'requests', 'memory');
-    const asked = memory === '' ? '' : `, which asks for ${memory} of memory,`;
-    return `its pod${asked} has no node: ${stringAt(scheduled, 'message')}`;
+    const asked = memory === '' ? '' : `, which requests ${memory} of memory,`;
+    return `its pod${asked} cannot be scheduled: ${stringAt(scheduled, 'message')}`;
   }
   const waiting = fieldAt(container, 'state', 'waiting');
   if (isRecord(waiting)) {
     const last = fieldAt(container, 'lastState', 'terminated');
     const ended = isRecord(last)
-      ? `; it ended with ${stringAt(last, 'reason')} (exit code ${numberAt(last, 'exitCode')})`
+      ? `; last terminated with ${stringAt(last, 'reason')} (exit code ${numberAt(last, 'exitCode')})`
       : '';
     return `${[stringAt(waiting, 'reason'), stringAt(waiting, 'message')].filter(Boolean).join(': ')}${ended}`;
   }

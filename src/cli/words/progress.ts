@@ -1,15 +1,15 @@
-/** How far a backup is, or a cluster that begins with one, by the status of its object. */
+/** Derives the progress of a backup or a restore from the status of its Snapshot or MemoryCluster. */
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { connectionSecretName } from '#api/names.ts';
 import { size } from './amounts.ts';
 
 export interface Progress {
-  /** stuck: it needs a person, if it lasts. failed: waiting is of no use. */
+  /** `stuck` needs an administrator if it persists. `failed` means that further waiting is pointless. */
   readonly state: 'busy' | 'stuck' | 'failed' | 'done';
   readonly words: string;
 }
 
-const UNSEEN: Progress = { state: 'stuck', words: 'the operator has not taken it up yet' };
+const UNSEEN: Progress = { state: 'stuck', words: 'not reconciled by the operator yet' };
 
 export function backupProgress(snapshot: KubeObject): Progress {
   const { status } = snapshot;
@@ -18,9 +18,12 @@ export function backupProgress(snapshot: KubeObject): Progress {
     case '':
       return UNSEEN;
     case 'Failed':
-      return { state: 'failed', words: `the backup has failed: ${ready.message}` };
+      return { state: 'failed', words: `the backup failed: ${ready.message}` };
     case 'NoPlace':
-      return { state: 'failed', words: `${ready.message}; it is made as soon as one does` };
+      return {
+        state: 'failed',
+        words: `${ready.message}; the backup starts once a location is set`,
+      };
     case 'ClusterNotFound':
     case 'Refused':
       return { state: 'stuck', words: ready.message };
@@ -33,9 +36,9 @@ export function backupProgress(snapshot: KubeObject): Progress {
   const words = `${amount} in ${stringAt(status, 'place')}: ${stringAt(status, 'manifest')}`;
   if (fieldAt(snapshot, 'spec', 'verify') !== true) return { state: 'done', words };
   const { holds, reason, message } = conditionOf(snapshot, 'Verified');
-  if (holds) return { state: 'done', words: `${words}; read back, and whole` };
-  if (reason === 'NotWhole') return { state: 'failed', words: `it is not whole: ${message}` };
-  return busy(reason === 'Retrying' ? message : 'the backup is being read back', status);
+  if (holds) return { state: 'done', words: `${words}; verified` };
+  if (reason === 'NotWhole') return { state: 'failed', words: `verification failed: ${message}` };
+  return busy(reason === 'Retrying' ? message : 'verifying the backup', status);
 }
 
 export function restoreProgress(cluster: KubeObject): Progress {
@@ -44,11 +47,11 @@ export function restoreProgress(cluster: KubeObject): Progress {
     const endpoint = fieldAt(cluster, 'status', 'endpoint');
     const at = `${stringAt(endpoint, 'address')}:${numberAt(endpoint, 'port')}`;
     const secret = connectionSecretName(cluster.metadata.name);
-    return { state: 'done', words: `serves the backup at ${at} (Secret ${secret})` };
+    return { state: 'done', words: `restored and available at ${at} (Secret ${secret})` };
   }
   const stalled = conditionOf(cluster, 'Stalled');
   if (stalled.holds) {
-    // an autoscaler takes minutes to bring a node
+    // A cluster autoscaler takes minutes to add a node.
     const lacksNode = ['Unschedulable', 'ZoneUnavailable'].includes(stalled.reason);
     return { state: lacksNode ? 'busy' : 'stuck', words: stalled.message };
   }
@@ -57,7 +60,7 @@ export function restoreProgress(cluster: KubeObject): Progress {
   return busy(ready.message, fieldAt(cluster, 'status', 'restore'));
 }
 
-/** Why no cluster should begin with this Snapshot; null when one can. */
+/** Returns the reason that the Snapshot cannot be restored, or null if it can. */
 export function whyNotRestorable(snapshot: KubeObject): string | null {
   if (snapshot.metadata.deletionTimestamp !== undefined) return 'is being deleted';
   if (stringAt(snapshot, 'status', 'completedAt') !== '') return null;
@@ -66,7 +69,7 @@ export function whyNotRestorable(snapshot: KubeObject): string | null {
 
 function busy(words: string, work: unknown): Progress {
   const done = fieldAt(work, 'progressPercentage');
-  return { state: 'busy', words: typeof done === 'number' ? `${words} (${done} %)` : words };
+  return { state: 'busy', words: typeof done === 'number' ? `${words} (${done}%)` : words };
 }
 
 function conditionOf(object: KubeObject, type: string) {

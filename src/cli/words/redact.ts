@@ -1,14 +1,14 @@
 /**
- * Takes secrets out of what is given away. What is known to be one (the values of Secrets) is removed wherever it
- * stands, in clear or in base64; besides, whatever by its place or form may be one: values of environments, fields that
- * are named after passwords, logins in URLs, private keys.
+ * Redacts secrets from a support report. Known secrets (the values of Secrets) are removed everywhere, in plain text or
+ * base64. Likely secrets are removed by position or pattern: values of environment variables, fields named like
+ * passwords, credentials in URLs, and private keys.
  */
 import { isRecord } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 
-export const LEFT_OUT = '(left out)';
+export const LEFT_OUT = '(redacted)';
 
-/** Shorter ones would be found in words and figures that are none. */
+/** Shorter secrets would match unrelated words and numbers. */
 const SHORTEST = 6;
 
 const LOGIN = /([a-z][a-z0-9+.-]*:\/\/)[^\s/@"']+@/gi;
@@ -19,13 +19,13 @@ const PRIVATE_KEY =
 const HEADER = /\b((?:bearer|basic)\s+)[\w+/.=~-]{8,}/gi;
 const ASSIGNMENT =
   /((?:password|passwd|passphrase|requirepass|secret|token|access[_-]?key)["']?\s*[=:]\s*["']?)[^\s"',}]+/gi;
-/** A word of an access string that is a password or its digest. */
+/** Matches a password or a password hash in an access string. */
 const ACCESS_PASSWORD = /(^|\s)([><#!])\S+/g;
 
 export class Redactor {
   readonly #known: readonly string[];
 
-  /** @param secrets values that must not stand anywhere */
+  /** @param secrets the values that must not appear anywhere. */
   constructor(secrets: Iterable<string>) {
     const forms = new Set<string>();
     for (const secret of secrets) {
@@ -34,7 +34,7 @@ export class Redactor {
       for (const form of [secret, text, escaped(text), encodeURIComponent(text)]) forms.add(form);
       for (const form of [secret, text]) forms.add(base64(form));
     }
-    // the longest first: one may be the beginning of another
+    // Longest first, because one secret may be a prefix of another.
     this.#known = [...forms].toSorted((one, other) => other.length - one.length);
   }
 
@@ -49,11 +49,11 @@ export class Redactor {
       .replace(ASSIGNMENT, `$1${LEFT_OUT}`);
   }
 
-  /** Of a Secret only what its keys are called. */
+  /** Returns a redacted copy of the object. A Secret keeps only the names of its keys. */
   object(object: KubeObject): unknown {
     const { metadata, ...rest } = object;
     const { annotations = {}, managedFields: _, ...kept } = metadata;
-    // what `kubectl apply` keeps there is the whole object once more
+    // `kubectl apply` stores a full copy of the object in this annotation.
     const others = Object.entries(annotations).filter(
       ([name]) => !name.endsWith('last-applied-configuration'),
     );
@@ -83,14 +83,14 @@ export class Redactor {
     );
   }
 
-  /** Nobody can tell which variables hold a secret. */
+  /** Any environment variable may hold a secret, so all literal values are redacted. */
   #variable(variable: unknown): unknown {
     if (!isRecord(variable) || !('value' in variable)) return this.#value(variable, '');
     return { ...(this.#value({ ...variable, value: '' }, '') as object), value: LEFT_OUT };
   }
 }
 
-/** Fields whose text is one; those that name a Secret (`secretName`) are not. */
+/** Matches fields whose value is a secret, but not fields that name a Secret, such as `secretName`. */
 const SECRET_FIELD =
   /^(?:.*(?:password|passwd|passphrase|privatekey)|token|secret|accessKey(?:Id)?|secretAccessKey|requirepass|masterauth)$/i;
 
@@ -100,7 +100,7 @@ function escaped(text: string): string {
 
 function base64(text: string): string {
   let bytes = '';
-  // a Secret may have a megabyte: more than a function takes as arguments
+  // A Secret can hold a megabyte, which is too much to spread into function arguments.
   for (const byte of new TextEncoder().encode(text)) bytes += String.fromCharCode(byte);
   return btoa(bytes);
 }

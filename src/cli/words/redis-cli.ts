@@ -1,11 +1,11 @@
-/** The arguments of redis-cli inside of a member. */
+/** Builds the arguments for running redis-cli inside a member's pod. */
 
 export interface Login {
-  /** '': whoever connects is `default`. */
+  /** '' connects as `default`. */
   readonly user: string;
-  /** null: there is none, or nobody here knows it. */
+  /** Null if the user has no password or it could not be read. */
   readonly password: string | null;
-  /** Has redis-cli ask for the password? */
+  /** True if redis-cli must prompt for the password. */
   readonly asks: boolean;
 }
 
@@ -25,7 +25,7 @@ export function redisCliArguments({ port, clusterMode, caFile, login }: Connecti
   if (user === '' || user === 'default') return asks ? [...args, '--askpass'] : args;
   args.push('--user', user);
   if (asks) args.push('--askpass');
-  // redis-cli says who it is only together with a password; any will do where the user has none
+  // redis-cli sends the user name only with a password. A user without a password accepts any.
   else if (password === null) args.push('--pass', '', '--no-auth-warning');
   return args;
 }

@@ -1,4 +1,4 @@
-/** What the API server refuses, in words: which right is missing, or who has to log in again. */
+/** Explains an error response of the API server, such as a missing permission or an expired login. */
 
 export interface Refusal {
   readonly status: number;
@@ -11,13 +11,13 @@ const FORBIDDEN =
 
 export function refusalText({ status, code, message }: Refusal): string {
   if (status === 401) {
-    return 'Kubernetes does not know who you are (401): log in again, or choose another context with --context';
+    return 'Kubernetes authentication failed (401): log in again, or select another kubeconfig context';
   }
-  if (status !== 403) return `Kubernetes refuses it (${code}): ${message}`;
+  if (status !== 403) return `Kubernetes rejected the request (${code}): ${message}`;
   const found = FORBIDDEN.exec(message)?.groups;
-  if (found === undefined) return `Kubernetes forbids it: ${message}`;
+  if (found === undefined) return `Kubernetes denied the request: ${message}`;
   const { user, verb, resource, group = '', namespace } = found;
   const what = group === '' ? resource : `${resource}.${group}`;
-  const where = namespace === undefined ? 'in every namespace' : `in namespace ${namespace}`;
-  return `the right to ${verb} ${what} ${where} is missing for ${user}`;
+  const where = namespace === undefined ? 'in all namespaces' : `in namespace ${namespace}`;
+  return `user ${user} lacks permission to ${verb} ${what} ${where}`;
 }

@@ -1,14 +1,14 @@
-/** Files as an archive in the format of tar (POSIX ustar). */
+/** Writes files into a tar archive (POSIX ustar). */
 
 export interface ArchivedFile {
-  /** At most 255 characters of ASCII, with a slash among the last 100 where there are more. */
+  /** At most 255 ASCII characters. A path longer than 100 needs a slash within its last 100. */
   readonly path: string;
   readonly text: string;
 }
 
 const BLOCK = 512;
 
-/** @param seconds when the files were made, since the Unix epoch */
+/** @param seconds the modification time of the files, since the Unix epoch. */
 export function archive(files: readonly ArchivedFile[], seconds: number): Uint8Array {
   const parts = files.flatMap(({ path, text }) => {
     const content = new TextEncoder().encode(text);

@@ -1,4 +1,4 @@
-/** A cluster as a tree of shards and members, with what is wrong, what is being done and what to do. */
+/** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
 import { ago, size } from './amounts.ts';
 import type { ClusterPicture, Finding, MemberPicture } from './cluster.ts';
 import { columns } from './paint.ts';
@@ -7,7 +7,7 @@ import type { Paint } from './paint.ts';
 export interface TreeOptions {
   readonly paint: Paint;
   readonly nowMs: number;
-  /** With the namespace, where clusters of several are shown. */
+  /** True to prefix the cluster name with its namespace. */
   readonly withNamespace: boolean;
 }
 
@@ -18,12 +18,12 @@ export function treeOf(cluster: ClusterPicture, options: TreeOptions): string[] 
   return [
     `${paint.strong(name)} ${colour(cluster.summary)}`,
     ...shardLines(cluster, paint),
-    ...section('wrong', cluster.problems.flatMap(findingLines)),
-    ...section('being done', cluster.underWay),
-    ...section('could be better', cluster.advice.flatMap(findingLines)),
+    ...section('problems', cluster.problems.flatMap(findingLines)),
+    ...section('in progress', cluster.underWay),
+    ...section('warnings', cluster.advice.flatMap(findingLines)),
     ...section('to connect', connectionLines(cluster)),
     ...section(
-      'latest events',
+      'recent events',
       columns(
         cluster.events.map(({ time, type, about, message }) => [
           ago(time, nowMs),
@@ -33,7 +33,7 @@ export function treeOf(cluster: ClusterPicture, options: TreeOptions): string[] 
         ]),
       ),
     ),
-    ...section('not shown', cluster.hidden),
+    ...section('could not be read', cluster.hidden),
   ];
 }
 
@@ -88,7 +88,7 @@ function memberCells(member: MemberPicture): string[] {
     member.state,
     memory === null
       ? ''
-      : `${size(memory)}${most === null ? '' : ` of ${size(most)} (${percent} %)`}`,
+      : `${size(memory)}${most === null ? '' : ` of ${size(most)} (${percent}%)`}`,
     lag === null
       ? ''
       : lag === 0
