@@ -1,32 +1,29 @@
 /** The table of subcommands, and the parser that maps a command line to one of them. */
-import { parseArgs } from 'node:util';
-import { applyNow } from './commands/apply-now.ts';
-import { backup } from './commands/backup.ts';
+import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
+import { applyNow } from '#cli/commands/apply-now.ts';
+import { backup } from '#cli/commands/backup.ts';
+import { connect } from '#cli/commands/connect.ts';
+import { failover } from '#cli/commands/failover.ts';
+import { backups, exportRdb } from '#cli/commands/local-backups.ts';
+import { local } from '#cli/commands/local.ts';
+import { logs } from '#cli/commands/logs.ts';
+import { quickstart } from '#cli/commands/quickstart.ts';
+import { rebuild } from '#cli/commands/rebuild.ts';
+import { recover } from '#cli/commands/recover.ts';
+import { report } from '#cli/commands/report.ts';
+import { restart } from '#cli/commands/restart.ts';
+import { restore } from '#cli/commands/restore.ts';
+import { status } from '#cli/commands/status.ts';
+import { top } from '#cli/commands/top.ts';
+import { users } from '#cli/commands/users.ts';
 import { completion } from './complete.ts';
-import { connect } from './commands/connect.ts';
-import { failover } from './commands/failover.ts';
-import { KUBE_HELP } from './kube.ts';
-import { local } from './commands/local.ts';
-import { backups, exportRdb } from './commands/local-backups.ts';
-import { logs } from './commands/logs.ts';
-import { quickstart } from './commands/quickstart.ts';
-import { rebuild } from './commands/rebuild.ts';
-import { report } from './commands/report.ts';
-import { restart } from './commands/restart.ts';
-import { restore } from './commands/restore.ts';
-import { recover } from './commands/recover.ts';
-import { status } from './commands/status.ts';
-import { top } from './commands/top.ts';
-import { users } from './commands/users.ts';
-import { type GivenOptions, optionsOf, programName, UsageError, type Verb } from './verb.ts';
+import { type CommandForm, type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
 
+/** All subcommands by name, in the order of the help. */
 export const VERBS: ReadonlyMap<string, Verb> = new Map([
   ['quickstart', quickstart],
   ['local', local],
-  ['backup', backup],
-  ['backups', backups],
-  ['restore', restore],
-  ['export', exportRdb],
+  ['recover', recover],
   ['status', status],
   ['connect', connect],
   ['users', users],
@@ -37,27 +34,19 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
   ['restart', restart],
   ['rebuild', rebuild],
   ['apply-now', applyNow],
+  ['backup', backup],
+  ['backups', backups],
+  ['restore', restore],
+  ['export', exportRdb],
   ['completion', completion],
-  ['recover', recover],
 ]);
 
-export function usage(): string {
-  const verbs = [...VERBS.values()].flatMap((verb) =>
-    verb.local === undefined ? [verb] : [verb, verb.local.verb],
-  );
-  const name = programName();
-  const synopses = verbs.map(({ synopsis }) => `${name} ${synopsis}\n`);
-  const texts = verbs.map(({ help }) => `\n${help}`);
-  return (
-    `Usage: ${synopses.join('       ')}${texts.join('')}\n${KUBE_HELP}` +
-    '\n  --version        print the version and exit\n'
-  );
-}
-
 export type CommandLine =
-  | { readonly wants: 'help' | 'version' }
+  | { readonly wants: 'version' }
+  /** `topic` is a subcommand name, or '' for the top-level help. */
+  | { readonly wants: 'help'; readonly topic: string }
   | {
-      readonly wants: Verb;
+      readonly wants: CommandForm;
       readonly options: GivenOptions;
       readonly operands: readonly string[];
     };
@@ -67,7 +56,13 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   const { values, positionals } = parse(args);
   if (values['version'] === true) return { wants: 'version' };
   const [name, ...operands] = positionals;
-  if (values['help'] === true || name === undefined) return { wants: 'help' };
+  if (name === undefined) return { wants: 'help', topic: '' };
+  if (name === 'help') {
+    const [topic = ''] = operands;
+    if (topic === '' || topic === 'help' || VERBS.has(topic)) return { wants: 'help', topic };
+    throw new UsageError(`unknown command ${topic}`);
+  }
+  if (values['help'] === true) return { wants: 'help', topic: name };
   const named = VERBS.get(name);
   if (named === undefined) throw new UsageError(`unknown command ${name}`);
   const verb = formOf(named, Object.keys(values), operands);
@@ -77,12 +72,12 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   return { wants: verb, options: values, operands };
 }
 
-function formOf(verb: Verb, options: readonly string[], operands: readonly string[]): Verb {
+function formOf(verb: Verb, options: readonly string[], operands: readonly string[]): CommandForm {
   if (verb.local === undefined) return verb;
-  const { verb: here, leastOperands } = verb.local;
-  const isOnlyHere = (option: string): boolean =>
-    option in here.options && !(option in verb.options);
-  return operands.length >= leastOperands || options.some(isOnlyHere) ? here : verb;
+  const { form, leastOperands } = verb.local;
+  const isLocalOnly = (option: string): boolean =>
+    option in form.options && !(option in verb.options);
+  return operands.length >= leastOperands || options.some(isLocalOnly) ? form : verb;
 }
 
 /** Flags may precede the subcommand, so the parser accepts the flags of all subcommands. */
@@ -91,7 +86,7 @@ function parse(args: readonly string[]) {
   const options = Object.assign(
     { help: { type: 'boolean', short: 'h' }, version: { type: 'boolean' } },
     ...ofVerbs,
-  ) as Verb['options'];
+  ) as ParseArgsOptionsConfig;
   try {
     return parseArgs({ args: [...args], allowPositionals: true, options });
   } catch (error) {

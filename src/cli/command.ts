@@ -3,19 +3,25 @@
  * it once and reports the result in `status.commands`.
  */
 import { createInterface } from 'node:readline/promises';
+import type { COMMANDS } from '#api/names.ts';
 import { PATCH } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
-import { fieldAt, listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
-import type { COMMANDS } from '#api/names.ts';
+import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { findCluster, type Kube, wantsJson, writeJson } from './kube.ts';
 import { seconds } from './terminal.ts';
-import { EXIT, type GivenOptions, programName, UsageError, VerbError } from './verb.ts';
+import { EXIT, type Flags, type GivenOptions, programName, UsageError, VerbError } from './verb.ts';
 
-export const COMMAND_OPTIONS = {
-  yes: { type: 'boolean', short: 'y' },
-  'no-wait': { type: 'boolean' },
-} as const;
+export const CONFIRM_OPTIONS = {
+  yes: {
+    type: 'boolean',
+    short: 'y',
+    help: 'Do not ask for confirmation. Required without a terminal.',
+  },
+  'no-wait': {
+    type: 'boolean',
+    help: 'Return as soon as the request is stored, without waiting for the result.',
+  },
+} as const satisfies Flags;
 
 const LOOK_EVERY_MS = 500;
 const PATIENCE_MS = 120_000;

@@ -1,10 +1,10 @@
 /** Tests the subcommands that ask for confirmation, request an operation from the operator and wait for it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { applyNow } from './commands/apply-now.ts';
-import { failover } from './commands/failover.ts';
-import { rebuild } from './commands/rebuild.ts';
-import { restart } from './commands/restart.ts';
-import { CLUSTERS, Kubernetes } from './testing/kubernetes.ts';
+import { applyNow } from '#cli/commands/apply-now.ts';
+import { failover } from '#cli/commands/failover.ts';
+import { rebuild } from '#cli/commands/rebuild.ts';
+import { restart } from '#cli/commands/restart.ts';
+import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 
 let kube: Kubernetes;
 

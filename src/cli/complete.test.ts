@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { failover } from '#cli/commands/failover.ts';
+import { local } from '#cli/commands/local.ts';
+import { Kubernetes } from '#cli/testing/kubernetes.ts';
 import { complete, completion } from './complete.ts';
-import { failover } from './commands/failover.ts';
-import { local } from './commands/local.ts';
-import { Kubernetes } from './testing/kubernetes.ts';
 
 const VERBS = new Map([
   ['failover', failover],
@@ -25,6 +25,9 @@ test.each([
   [['failover', ''], 'shop\n:4\n'],
   [['failover', 'shop', ''], '0001\nshop-0001-001\nshop-0001-002\nshop-0001-l01\n:4\n'],
   [['failover', 'shop', '--no'], '--no-wait\n:4\n'],
+  [['failover', '--h'], '--help\n:4\n'],
+  [['h'], 'help\n:4\n'],
+  [['help', 'l'], 'local\n:4\n'],
   [['local', 'x'], ':0\n'],
 ])('after %j, completion suggests %j', async (words, said) => {
   const verb = {

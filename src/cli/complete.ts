@@ -3,11 +3,11 @@
  * scripts run `holdfast __complete` in the same way. The output has one suggestion per line. The last line is `:0` if
  * the shell should also complete file names, and `:4` otherwise.
  */
-import { parseArgs } from 'node:util';
+import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
+import { whyNotRestorable } from '#cli/words/progress.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import { clustersIn, withKube } from './kube.ts';
 import { type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
-import { whyNotRestorable } from './words/progress.ts';
 
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_holdfast() {
@@ -29,9 +29,13 @@ compdef _holdfast holdfast
 };
 
 export const completion: Verb = {
+  group: 'other',
+  summary: 'Print a shell completion script',
   synopsis: 'completion bash|zsh',
-  help: `completion prints what has a shell complete this command line: source <(holdfast completion bash)
-`,
+  description: [
+    'Print the completion script for bash or zsh. To enable it, run `source <(holdfast completion bash)`. The kubectl plugin needs no script: it uses the completion of kubectl.',
+  ],
+  examples: ['completion zsh'],
   options: {},
   run(_, [shell = '', ...others]) {
     const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
@@ -49,15 +53,15 @@ export async function complete(
   words: readonly string[],
 ): Promise<void> {
   const word = words.at(-1) ?? '';
-  const { options, operands } = parsed(verbs, words.slice(0, -1));
+  const { options, operands } = parsePartial(verbs, words.slice(0, -1));
   const [name, ...given] = operands;
   const verb = verbs.get(name ?? '');
   const isOfKube = verb !== undefined && 'kubeconfig' in verb.options;
   const suggestions =
     verb === undefined
-      ? [...verbs.keys()]
+      ? [...verbs.keys(), 'help']
       : word.startsWith('-')
-        ? Object.keys(optionsOf(verb)).map((option) => `--${option}`)
+        ? [...Object.keys(optionsOf(verb)), 'help'].map((option) => `--${option}`)
         : isOfKube
           ? // If the Kubernetes request fails, suggest nothing.
             await names(verb, given, options).catch(() => [])
@@ -67,14 +71,15 @@ export async function complete(
   process.stdout.write(`${[...fitting, takesFiles ? ':0' : ':4'].join('\n')}\n`);
 }
 
-function parsed(
+/** Parses a command line that may be incomplete or invalid. */
+export function parsePartial(
   verbs: ReadonlyMap<string, Verb>,
   words: readonly string[],
 ): { options: GivenOptions; operands: readonly string[] } {
   const args = [...words];
   const { values, positionals } = parseArgs({
     args,
-    options: Object.assign({}, ...[...verbs.values()].map(optionsOf)) as Verb['options'],
+    options: Object.assign({}, ...[...verbs.values()].map(optionsOf)) as ParseArgsOptionsConfig,
     strict: false,
     allowPositionals: true,
   });

@@ -2,27 +2,40 @@
  * Connects a subcommand to Kubernetes with the same kubeconfig, context and namespace as kubectl. The client package is
  * large, so it is loaded on demand.
  */
-import type { ParseArgsOptionsConfig } from 'node:util';
+import { refusalText } from '#cli/words/refusal.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { ApiError, DeadlineError, errorMessage, isConflict, isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { EXIT, type GivenOptions, UsageError, VerbError } from './verb.ts';
-import { refusalText } from './words/refusal.ts';
+import { EXIT, type Flags, type GivenOptions, UsageError, VerbError } from './verb.ts';
 
 export const KUBE_OPTIONS = {
-  namespace: { type: 'string', short: 'n' },
-  context: { type: 'string' },
-  kubeconfig: { type: 'string' },
-  output: { type: 'string', short: 'o' },
-} as const satisfies ParseArgsOptionsConfig;
-
-export const KUBE_HELP = `What looks at clusters on Kubernetes takes the options of kubectl:
-
-  -n, --namespace NAME  where the cluster is (default: the namespace of the context)
-  --context NAME        another context than the current one
-  --kubeconfig FILE     another file than $KUBECONFIG or ~/.kube/config
-  -o, --output json     for programs
-`;
+  namespace: {
+    type: 'string',
+    short: 'n',
+    value: 'NAME',
+    help: 'The namespace of the cluster.',
+    fallback: 'the namespace of the context',
+  },
+  context: {
+    type: 'string',
+    value: 'NAME',
+    help: 'The kubeconfig context to use.',
+    fallback: 'the current context',
+  },
+  kubeconfig: {
+    type: 'string',
+    value: 'FILE',
+    help: 'The kubeconfig file to use.',
+    fallback: '`$KUBECONFIG`, or `~/.kube/config`',
+  },
+  output: {
+    type: 'string',
+    short: 'o',
+    value: 'json',
+    help: 'Print JSON for scripts.',
+    fallback: 'text',
+  },
+} as const satisfies Flags;
 
 export interface Kube {
   readonly client: KubeClient;

@@ -1,9 +1,9 @@
 /** Tests the read-only subcommands `users`, `top` and `logs`. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { logs } from './commands/logs.ts';
-import { CLUSTERS, Kubernetes, withCondition } from './testing/kubernetes.ts';
-import { top } from './commands/top.ts';
-import { users } from './commands/users.ts';
+import { logs } from '#cli/commands/logs.ts';
+import { top } from '#cli/commands/top.ts';
+import { users } from '#cli/commands/users.ts';
+import { CLUSTERS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
 
 const OURS = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 let kube: Kubernetes;

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { choosePorts } from '#local/ports.ts';
+import { VERBS } from './command-line.ts';
+import { helpText } from './help.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
@@ -18,14 +20,25 @@ function temporaryFolder(): string {
   return folder;
 }
 
-test('without a verb, and with --help, it says how it is used', () => {
-  const { status, stdout, stderr } = holdfast();
+test.each([[[]], [['--help']], [['-h']], [['help']]])('%j prints the top-level help', (args) => {
+  expect(holdfast(...args)).toMatchObject({ status: 0, stderr: '', stdout: helpText(VERBS, '') });
+});
+
+test.each([
+  ['failover', ['failover', 'shop', '0001', '--yes', '--kubeconfig', '/nonexistent', '--help']],
+  ['status', ['-h', 'status', '--kubeconfig', '/nonexistent']],
+  ['quickstart', ['help', 'quickstart']],
+])('the help of %s is printed without running it or reading a kubeconfig', (name, args) => {
+  const { status, stdout, stderr } = holdfast(...args);
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-  expect(stdout).toMatch(
-    /^Usage: holdfast quickstart \[--plain\] \[--once\]\n {7}holdfast local MANIFEST…/,
+  expect(stdout).toMatch(new RegExp(`^Usage: holdfast ${name} `));
+  expect(stdout).toBe(helpText(VERBS, name));
+});
+
+test('a usage error shows the usage of its subcommand and points to its help', () => {
+  expect(holdfast('-n', 'local', 'top').stderr).toBe(
+    'holdfast: top requires a cluster name\n\nUsage: holdfast top CLUSTER\nRun "holdfast top --help" for details.\n',
   );
-  expect(stdout).toMatch(/\n {2}--once .*\n[^]*\n\n {2}--version .*\n$/);
-  expect(holdfast('local', '--help').stdout).toBe(stdout);
 });
 
 test('--version prints the version, even after a subcommand', () => {
@@ -50,6 +63,7 @@ test.each([
   [['quickstart', 'x.yaml'], 'quickstart accepts no arguments'],
   [['--data', 'x', 'quickstart'], 'quickstart does not accept --data'],
   [['local', '--fast'], "Unknown option '--fast'"],
+  [['help', 'serve'], 'unknown command serve'],
 ])('%j is rejected with a message and exit code 2', (args, message) => {
   const { status, stdout, stderr } = holdfast(...args);
   expect({ status, stdout }).toEqual({ status: 2, stdout: '' });

@@ -1,19 +1,21 @@
 /** The entry point of `holdfast`: runs the subcommand and converts errors to messages and exit codes. */
 import { readFileSync } from 'node:fs';
+import { BackupError } from '#cli/commands/local-backups.ts';
 import { LocalClusterError } from '#local/cluster.ts';
 import { DamagedFileError } from '#local/files.ts';
 import { ManifestError } from '#local/manifest/manifest.ts';
 import { PortError } from '#local/ports.ts';
-import { BackupError } from './commands/local-backups.ts';
-import { readCommandLine, usage, VERBS } from './command-line.ts';
-import { complete } from './complete.ts';
+import { readCommandLine, VERBS } from './command-line.ts';
+import { complete, parsePartial } from './complete.ts';
+import { helpText, usageHint } from './help.ts';
 import { UsageError, VerbError } from './verb.ts';
 
 async function run(args: readonly string[]): Promise<void> {
   if (args[0] === '__complete') return complete(VERBS, args.slice(1));
   const line = readCommandLine(args);
   if ('options' in line) await line.wants.run(line.options, line.operands);
-  else process.stdout.write(line.wants === 'help' ? usage() : `holdfast ${version()}\n`);
+  else if (line.wants === 'help') process.stdout.write(helpText(VERBS, line.topic));
+  else process.stdout.write(`holdfast ${version()}\n`);
 }
 
 function version(): string {
@@ -35,11 +37,13 @@ function isForPeople(error: unknown): error is Error {
   );
 }
 
+const args = process.argv.slice(2);
 try {
-  await run(process.argv.slice(2));
+  await run(args);
 } catch (error) {
   if (error instanceof UsageError) {
-    process.stderr.write(`holdfast: ${error.message}\n\n${usage()}`);
+    const [name = ''] = parsePartial(VERBS, args).operands;
+    process.stderr.write(`holdfast: ${error.message}\n\n${usageHint(VERBS, name)}`);
     process.exitCode = 2;
   } else if (error instanceof VerbError) {
     process.stderr.write(`${error.message}\n`);

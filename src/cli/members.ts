@@ -1,10 +1,9 @@
 /** Reads the pods of a cluster's members and their Prometheus metrics through the Kubernetes API. */
-import { pathOf } from '#kube/kinds.ts';
-import { fieldAt, listAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
 import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
+import { figuresOf, type MemberFigures } from '#cli/words/metrics.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { ifAllowed, type Kube } from './kube.ts';
-import { figuresOf, type MemberFigures } from './words/metrics.ts';
 
 /** Returns the pods by member name. If they cannot be listed, returns null and adds the reason to `hidden`. */
 export async function podsOf(

@@ -1,6 +1,6 @@
 /** Terminal colors. They apply only if standard output is a terminal and `NO_COLOR` is not set. */
 import { styleText } from 'node:util';
-import type { Paint } from './words/paint.ts';
+import type { Paint } from '#cli/words/paint.ts';
 
 const styled =
   (style: Parameters<typeof styleText>[0]) =>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { logLine, logText } from '#cli/words/log.ts';
+import { PLAIN } from '#cli/words/paint.ts';
 import { printableLog } from './printable-log.ts';
-import { logLine, logText } from './words/log.ts';
-import { PLAIN } from './words/paint.ts';
 
 const ATTACK = '\u001b]0;title\u0007\u009b2J\r\nforged';
 const show = (raw: string): string => logText(printableLog(logLine(raw, 'm', '')), PLAIN);

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
-import { redisCli } from './redis-cli.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { redisCli } from './redis-cli.ts';
 
 const SLOW = { timeout: 180_000 };
 let directory: string;

@@ -3,8 +3,8 @@
  * and contains no password: redis-cli prompts for it.
  */
 import { resolve } from 'node:path';
-import { DEFAULT_USER } from '#node/acl/users.ts';
 import type { LocalCluster } from '#local/cluster.ts';
+import { DEFAULT_USER } from '#node/acl/users.ts';
 
 /** Logs in as `default` if that user is enabled, and otherwise as the first enabled user. */
 export function redisCli({

@@ -1,20 +1,43 @@
 /** Defines the interface of a `holdfast` subcommand, the exit codes, and the errors that map to them. */
-import type { ParseArgsOptionsConfig } from 'node:util';
 
-export interface Verb {
-  /** How it is called, without `holdfast`. */
+/** A flag, as `parseArgs` reads it and the help describes it. All help texts may contain Markdown code spans. */
+export type Flag = { readonly short?: string; readonly help: string } & (
+  | { readonly type: 'boolean' }
+  | {
+      readonly type: 'string';
+      /** The placeholder for the value, such as `NAME`. */
+      readonly value: string;
+      /** Describes the default. It is not named `default`, which `parseArgs` would apply. */
+      readonly fallback: string;
+    }
+);
+
+/** Flags by long name. */
+export type Flags = Readonly<Record<string, Flag>>;
+
+/** One way to call a subcommand. `backup` and `restore` have two: for Kubernetes and for local mode. */
+export interface CommandForm {
+  /** The usage line, without the program name. */
   readonly synopsis: string;
-  /** What it does and what its options mean, for the usage. */
-  readonly help: string;
-  readonly options: ParseArgsOptionsConfig;
-  /** What the same word means for clusters on this machine: with so many operands, or an option that only it has. */
-  readonly local?: { readonly verb: Verb; readonly leastOperands: number };
+  /** Paragraphs, which the help wraps. */
+  readonly description: readonly string[];
+  readonly options: Flags;
+  /** Command lines, without the program name. */
+  readonly examples: readonly string[];
   run(options: GivenOptions, operands: readonly string[]): Promise<void>;
 }
 
+export interface Verb extends CommandForm {
+  readonly group: 'local' | 'inspect' | 'operate' | 'backup' | 'other';
+  /** One line for the top-level help. */
+  readonly summary: string;
+  /** The form for local mode. It is selected by at least `leastOperands` operands, or by a flag that only it has. */
+  readonly local?: { readonly form: CommandForm; readonly leastOperands: number };
+}
+
 /** Returns the flags of both forms of a subcommand. */
-export function optionsOf({ options, local }: Verb): ParseArgsOptionsConfig {
-  return { ...options, ...local?.verb.options };
+export function optionsOf({ options, local }: Verb): Flags {
+  return { ...options, ...local?.form.options };
 }
 
 /** Returns the name that the user typed. With only the kubectl plugin installed, `holdfast` is not on the PATH. */

@@ -1,15 +1,22 @@
 /** Waits for a new Snapshot or MemoryCluster to become ready and prints its progress. It never deletes the object. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Progress } from '#cli/words/progress.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { type Kube, wantsJson, writeJson } from './kube.ts';
-import { type GivenOptions, UsageError, VerbError } from './verb.ts';
-import type { Progress } from './words/progress.ts';
+import { type Flags, type GivenOptions, UsageError, VerbError } from './verb.ts';
+
+const DEFAULT_TIMEOUT = '1h';
 
 export const WAIT_OPTIONS = {
-  'no-wait': { type: 'boolean' },
-  timeout: { type: 'string' },
-} as const;
+  'no-wait': { type: 'boolean', help: 'Return as soon as the object is created.' },
+  timeout: {
+    type: 'string',
+    value: 'DURATION',
+    help: 'How long to wait, such as `90s`, `10m` or `2h`.',
+    fallback: `\`${DEFAULT_TIMEOUT}\``,
+  },
+} as const satisfies Flags;
 
 const LOOK_EVERY_MS = 500;
 /** Many blockers clear without intervention within this time. */
@@ -24,7 +31,7 @@ export interface Waiting {
 
 /** Call this before creating an object, so that an invalid command line creates nothing. */
 export function readWaiting(options: GivenOptions): Waiting {
-  const given = String(options['timeout'] ?? '1h');
+  const given = String(options['timeout'] ?? DEFAULT_TIMEOUT);
   const [, amount, unit] = /^([1-9]\d*)([smh])$/.exec(given) ?? [];
   if (unit === undefined)
     throw new UsageError(`--timeout ${given} must be a duration such as 90s, 10m or 2h`);

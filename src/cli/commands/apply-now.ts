@@ -1,14 +1,17 @@
 /** `holdfast apply-now`: applies pending updates without waiting for the maintenance window. */
-import { COMMAND_OPTIONS, confirm, giveCommand } from '#cli/command.ts';
+import { confirm, CONFIRM_OPTIONS, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
 import type { Verb } from '#cli/verb.ts';
 
 export const applyNow: Verb = {
+  group: 'operate',
+  summary: 'Apply pending updates without waiting for the maintenance window',
   synopsis: 'apply-now CLUSTER [--yes] [--no-wait]',
-  help: `apply-now lets through what waits for the maintenance window, changes of the spec and the newest image: members are
-restarted one after the other, while the cluster serves. status says how far that is.
-`,
-  options: { ...KUBE_OPTIONS, ...COMMAND_OPTIONS },
+  description: [
+    'Apply the spec changes and the image upgrade that are waiting for the maintenance window. The operator restarts the members one at a time while the cluster keeps serving clients. Use `status` to follow the rollout.',
+  ],
+  examples: ['apply-now shop'],
+  options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
   async run(options, operands) {
     const name = oneCluster('apply-now', operands);
     await withKube(options, async (kube) => {

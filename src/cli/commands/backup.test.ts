@@ -2,14 +2,14 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
+import { readCommandLine, VERBS } from '#cli/command-line.ts';
+import { complete, completion } from '#cli/complete.ts';
+import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { manifestDocuments } from '#local/manifest/yaml.ts';
 import { backup } from './backup.ts';
-import { readCommandLine, VERBS } from '#cli/command-line.ts';
-import { complete, completion } from '#cli/complete.ts';
 import { localBackup, localRestore } from './local-backups.ts';
 import { restore } from './restore.ts';
-import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 
 const SNAPSHOTS = CLUSTERS.replace('memoryclusters', 'snapshots');
 const NO_WAIT = { 'no-wait': true };

@@ -1,27 +1,32 @@
 /** `holdfast backup CLUSTER`: creates a Snapshot of a cluster on Kubernetes. */
 import { API_VERSION } from '#api/kinds.ts';
-import { fieldAt } from '#kube/object.ts';
 import { createNew, findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
-import { localBackup, readBackupName } from './local-backups.ts';
 import { type Verb, VerbError } from '#cli/verb.ts';
 import { follow, readWaiting, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { backupProgress } from '#cli/words/progress.ts';
+import { fieldAt } from '#kube/object.ts';
+import { localBackup, readBackupName } from './local-backups.ts';
 
 export const backup: Verb = {
+  group: 'backup',
+  summary: 'Back up a cluster on Kubernetes or on this machine',
   synopsis: 'backup CLUSTER [--name NAME] [--verify] [--no-wait]',
-  help: `backup CLUSTER makes a Snapshot of a cluster on Kubernetes, where its spec.backups says, and waits until it is complete.
-
-  --name NAME      of the Snapshot (default: the cluster and the time)
-  --verify         has it read back, and waits for that, too
-  --timeout TIME   how long it waits, as 90s, 10m or 2h (default: 1h)
-`,
+  description: [
+    'Create a Snapshot of a cluster on Kubernetes and wait until it is complete. The backup is stored in the backup location of the cluster (`spec.backups`).',
+  ],
+  examples: ['backup shop --name monday --verify'],
   options: {
     ...KUBE_OPTIONS,
+    name: {
+      type: 'string',
+      value: 'NAME',
+      help: 'The name of the Snapshot.',
+      fallback: 'the cluster name and the current time',
+    },
+    verify: { type: 'boolean', help: 'Also read the backup back and wait until it is verified.' },
     ...WAIT_OPTIONS,
-    name: { type: 'string' },
-    verify: { type: 'boolean' },
   },
-  local: { verb: localBackup, leastOperands: 2 },
+  local: { form: localBackup, leastOperands: 2 },
   async run(options, operands) {
     const clusterName = oneCluster('backup', operands);
     const name = readBackupName(options, `${clusterName}-`);

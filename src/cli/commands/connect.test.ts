@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { connect } from './connect.ts';
 import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
+import { connect } from './connect.ts';
 
 const OURS = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 const PASSWORD = 'a "long" $password';

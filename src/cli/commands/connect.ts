@@ -4,31 +4,41 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { ApiError, isNotFound } from '#kube/errors.ts';
-import { fieldAt, listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
 import { LABELS, PATHS } from '#api/names.ts';
 import { findCluster, type Kube, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import { mayAnswer, podsOf } from '#cli/members.ts';
 import {
   EXIT,
   type GivenOptions,
+  programName,
   UsageError,
   type Verb,
   VerbError,
-  programName,
 } from '#cli/verb.ts';
 import { pictureOfPod } from '#cli/words/pods.ts';
 import { type Login, redisCliArguments } from '#cli/words/redis-cli.ts';
+import { ApiError, isNotFound } from '#kube/errors.ts';
+import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
 export const connect: Verb = {
+  group: 'inspect',
+  summary: 'Open an authenticated redis-cli session',
   synopsis: 'connect CLUSTER [--user NAME] [-- ARGUMENT…]',
-  help: `connect opens redis-cli in a member of the cluster, with TLS, user and password set up. Arguments after -- are
-redis-cli's: connect shop -- get greeting. It needs kubectl, and the right to create pods/exec.
-
-  --user NAME      of the ACL (default: default, else the first); the password is taken from its Secret, or asked for
-`,
-  options: { ...KUBE_OPTIONS, user: { type: 'string' } },
+  description: [
+    'Run redis-cli inside a member of the cluster, with TLS, the user and the password already set. Arguments after `--` are passed to redis-cli, and the exit code is that of redis-cli.',
+    'This command requires kubectl and permission to create `pods/exec`.',
+  ],
+  examples: ['connect shop', 'connect shop --user app-user -- get greeting'],
+  options: {
+    ...KUBE_OPTIONS,
+    output: { ...KUBE_OPTIONS.output, help: 'Accepted, but has no effect on this command.' },
+    user: {
+      type: 'string',
+      value: 'NAME',
+      help: 'The user to log in as. The password is read from its Secret; if that is not possible, redis-cli prompts for it.',
+      fallback: '`default`, or else the first user in the ACL',
+    },
+  },
   async run(options, operands) {
     const [name, ...words] = operands;
     if (name === undefined) throw new UsageError('connect requires a cluster name');

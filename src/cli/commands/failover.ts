@@ -1,17 +1,18 @@
 /** `holdfast failover`: switches the primary of a shard to another member. */
-import { listAt, stringAt } from '#kube/object.ts';
-import { COMMAND_OPTIONS, confirm, giveCommand } from '#cli/command.ts';
+import { confirm, CONFIRM_OPTIONS, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 
 export const failover: Verb = {
+  group: 'operate',
+  summary: 'Switch the primary of a shard to a replica',
   synopsis: 'failover CLUSTER SHARD|MEMBER [--yes] [--no-wait]',
-  help: `failover has the primary of a shard hand over: to MEMBER, where one is named. Writes wait for some milliseconds.
-
-  -y, --yes        does not ask before
-  --no-wait        does not wait for the end
-`,
-  options: { ...KUBE_OPTIONS, ...COMMAND_OPTIONS },
+  description: [
+    'Make a replica the primary of its shard. Name a shard to promote any of its replicas, or name the member to promote. Writes pause briefly during the switchover.',
+  ],
+  examples: ['failover shop 0001', 'failover shop shop-0001-002 --yes'],
+  options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
   async run(options, operands) {
     const [name, target, ...others] = operands;
     if (name === undefined || target === undefined || others.length > 0) {

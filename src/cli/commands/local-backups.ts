@@ -2,38 +2,76 @@
 import { resolve } from 'node:path';
 import { parsePlace } from '#backup/catalog/location.ts';
 import type { Access, Expiry, Report, Task } from '#backup/catalog/task.ts';
-import { sourceOf } from '#local/member-access.ts';
+import { backupLine } from '#cli/terminal.ts';
+import {
+  type CommandForm,
+  type Flag,
+  type Flags,
+  type GivenOptions,
+  UsageError,
+  type Verb,
+} from '#cli/verb.ts';
+import { size } from '#cli/words/amounts.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
+import { sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { readBasePort, runClusters } from './local.ts';
-import { backupLine } from '#cli/terminal.ts';
-import { type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
-import { size } from '#cli/words/amounts.ts';
+import { DATA_FLAG, readBasePort, RUN_OPTIONS, runClusters } from './local.ts';
 
 const PLACE_OPTIONS = {
-  endpoint: { type: 'string' },
-  region: { type: 'string' },
-  'key-file': { type: 'string' },
-} as const;
+  endpoint: {
+    type: 'string',
+    value: 'URL',
+    help: 'The endpoint of an S3-compatible object store.',
+    fallback: 'AWS S3',
+  },
+  region: {
+    type: 'string',
+    value: 'NAME',
+    help: 'The region of the bucket.',
+    fallback: '`us-east-1`',
+  },
+  'key-file': {
+    type: 'string',
+    value: 'FILE',
+    help: 'The key file for encrypting and decrypting backups.',
+    fallback: 'no encryption',
+  },
+} as const satisfies Flags;
+
+const LOCATION_HELP =
+  '`LOCATION` is a folder or `s3://BUCKET/PREFIX`. S3 credentials are read from `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.';
+
+export const EXPIRY_FLAG = {
+  type: 'string',
+  value: 'keep|shift',
+  help: 'With `keep`, keys keep their expiration times, so keys that have expired since the backup are dropped. With `shift`, each key gets the TTL that it had at the time of the backup.',
+  fallback: '`keep`',
+} as const satisfies Flag;
 
 /** A backup task failed. */
 export class BackupError extends Error {
   override readonly name = 'BackupError';
 }
 
-export const localBackup: Verb = {
-  synopsis: 'backup CLUSTER PLACE [--name NAME] [--data DIR]',
-  help: `backup CLUSTER PLACE writes the content of a cluster that runs here to PLACE, while it serves: a folder, or s3://BUCKET/PREFIX
-with keys from the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
-
-  --name NAME      of the backup (default: the time)
-  --endpoint URL   of a store that is not AWS
-  --region NAME    of the bucket (default: us-east-1)
-  --key-file FILE  encrypts what is written, and reads what was encrypted
-`,
-  options: { ...PLACE_OPTIONS, name: { type: 'string' }, data: { type: 'string' } },
+export const localBackup: CommandForm = {
+  synopsis: 'backup CLUSTER LOCATION [--name NAME] [--data DIR]',
+  description: [
+    'Back up a cluster that is running on this machine, while it keeps serving clients.',
+    LOCATION_HELP,
+  ],
+  examples: ['backup shop /tmp/backups --name monday'],
+  options: {
+    name: {
+      type: 'string',
+      value: 'NAME',
+      help: 'The name of the backup.',
+      fallback: 'the current time',
+    },
+    data: DATA_FLAG,
+    ...PLACE_OPTIONS,
+  },
   async run(options, operands) {
     const [cluster, place] = needed(operands, ['CLUSTER', 'LOCATION']);
     const { data = '.data' } = options;
@@ -51,9 +89,14 @@ with keys from the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
 };
 
 export const backups: Verb = {
-  synopsis: 'backups PLACE',
-  help: `backups lists what is in PLACE.
-`,
+  group: 'backup',
+  summary: 'List the backups in a folder or bucket',
+  synopsis: 'backups LOCATION',
+  description: [
+    'List the backups in a location, with their completion time, key count and size.',
+    LOCATION_HELP,
+  ],
+  examples: ['backups /tmp/backups', 'backups s3://backups/production --region eu-west-1'],
   options: PLACE_OPTIONS,
   async run(options, operands) {
     const [place] = needed(operands, ['LOCATION']);
@@ -68,12 +111,23 @@ export const backups: Verb = {
 };
 
 export const exportRdb: Verb = {
-  synopsis: 'export PLACE BACKUP [--rdb-version N]',
-  help: `export writes BACKUP as one RDB file beside it, which Redis and Valkey load.
-
-  --rdb-version N  10 for Redis 7.0, 11 for 7.2 and Valkey 8 (default), 12 for 7.4, which keeps when hash fields expire
-`,
-  options: { ...PLACE_OPTIONS, 'rdb-version': { type: 'string' } },
+  group: 'backup',
+  summary: 'Convert a backup to an RDB file',
+  synopsis: 'export LOCATION BACKUP [--rdb-version N]',
+  description: [
+    'Convert a backup to one RDB file that Redis and Valkey can load. The file is written next to the backup. `BACKUP` is a path that `backups` prints.',
+    LOCATION_HELP,
+  ],
+  examples: ['export /tmp/backups shop/ID/monday.json --rdb-version 12'],
+  options: {
+    'rdb-version': {
+      type: 'string',
+      value: 'N',
+      help: 'The RDB version: 10 for Redis 7.0, 11 for Redis 7.2 and Valkey 8, or 12 for Redis 7.4. Only 12 keeps the expiration times of hash fields.',
+      fallback: '11',
+    },
+    ...PLACE_OPTIONS,
+  },
   async run(options, operands) {
     const [place, manifest] = needed(operands, ['LOCATION', 'BACKUP']);
     const given = options['rdb-version'] ?? '11';
@@ -88,23 +142,15 @@ export const exportRdb: Verb = {
   },
 };
 
-export const localRestore: Verb = {
-  synopsis:
-    'restore PLACE BACKUP MANIFEST… [--expiry keep|shift] [--data DIR] [--base-port N] [--once]',
-  help: `restore PLACE … runs a new cluster as local does, which begins with the content of BACKUP: as backups names it, or
-an RDB file (.rdb), or a folder of them (ends with /). The manifest may say any number of shards. Append-only files
-(AOF) are refused: get an RDB file with redis-cli --rdb.
-
-  --expiry keep    keys expire at their time, so what is past is gone (default)
-  --expiry shift   keys have as much time left as when the backup was made
-`,
-  options: {
-    ...PLACE_OPTIONS,
-    data: { type: 'string' },
-    'base-port': { type: 'string' },
-    once: { type: 'boolean' },
-    expiry: { type: 'string' },
-  },
+export const localRestore: CommandForm = {
+  synopsis: 'restore LOCATION BACKUP MANIFEST… [--data DIR] [--once]',
+  description: [
+    'Run a new cluster on this machine, as `local` does, with the data of a backup. The manifest may specify any number of shards.',
+    '`BACKUP` is a path that `backups` prints, an RDB file (`.rdb`), or a folder of RDB files (ending in `/`). Append-only files (AOF) are not supported: create an RDB file with the `--rdb` option of redis-cli.',
+    LOCATION_HELP,
+  ],
+  examples: ['restore /tmp/backups dump.rdb examples/quickstart.yaml'],
+  options: { ...RUN_OPTIONS, expiry: EXPIRY_FLAG, ...PLACE_OPTIONS },
   async run(options, operands) {
     const [place, manifest, ...files] = needed(operands, ['LOCATION', 'BACKUP', 'MANIFEST']);
     const expiry = readExpiry(options);

@@ -1,10 +1,5 @@
 /** `holdfast local`: runs the clusters in Kubernetes manifests as processes on this machine until interrupted. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
-import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
-import { canWatch, ManifestWatch, type Saved } from '#local/manifest/watch.ts';
-import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
-import { HIGHEST_PORT, type MemberPorts, portsOf } from '#local/ports.ts';
 import { redisCli } from '#cli/redis-cli.ts';
 import {
   backupLine,
@@ -15,31 +10,59 @@ import {
   sentinelLine,
   untilInterrupted,
 } from '#cli/terminal.ts';
-import { type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
+import { type Flag, type Flags, type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
+import { canWatch, ManifestWatch, type Saved } from '#local/manifest/watch.ts';
+import { HIGHEST_PORT, type MemberPorts, portsOf } from '#local/ports.ts';
+
+export const DATA_FLAG = {
+  type: 'string',
+  value: 'DIR',
+  help: 'The folder that stores the data of local clusters between runs.',
+  fallback: '`.data`',
+} as const satisfies Flag;
+
+export const RUN_OPTIONS = {
+  data: DATA_FLAG,
+  'base-port': {
+    type: 'string',
+    value: 'N',
+    help: 'The port of the first data member. Starting there, a cluster uses 6 ports for each data member and 4 for each log member.',
+    fallback: 'the port of the previous run, or `spec.port`',
+  },
+  once: {
+    type: 'boolean',
+    help: 'Stop as soon as every cluster is ready and has the shards and members that its manifest specifies.',
+  },
+} as const satisfies Flags;
 
 export const local: Verb = {
-  synopsis:
-    'local MANIFEST… [--data DIR] [--base-port N] [--once] [--test-commands [--shards N | --plain]]',
-  help: `local runs the MemoryClusters of Kubernetes manifests (with their User, ACL, Secret and Snapshot objects) as
-processes on this machine and keeps them running, until Ctrl-C. When a manifest is saved they follow it: in
-shards, replicas, log copies, users and parameters.
-
-  MANIFEST         a file in YAML or JSON, a folder of them, or - for standard input
-  --data DIR       where everything is kept, also for the next time (default: .data)
-  --base-port N    port of the first data member (default: as before, or spec.port); from there on a cluster
-                   takes 6 ports for each data member and 4 for each log member
-  --test-commands  for test suites made for Redis: members take CONFIG and DEBUG, from anybody. Without a MANIFEST
-                   it starts a cluster without TLS, users or replicas, of N shards (default: 1), or with --plain
-                   one without cluster mode
-  --once           stop as soon as every cluster is ready, in the shards and members that its manifest asks for
-`,
+  group: 'local',
+  summary: 'Run the clusters in Kubernetes manifests as local processes',
+  synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--once]',
+  description: [
+    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users and parameters are applied to the running cluster.',
+    '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',
+  ],
+  examples: ['local examples/quickstart.yaml', 'local --test-commands --shards 3'],
   options: {
-    data: { type: 'string' },
-    'base-port': { type: 'string' },
-    once: { type: 'boolean' },
-    'test-commands': { type: 'boolean' },
-    shards: { type: 'string' },
-    plain: { type: 'boolean' },
+    ...RUN_OPTIONS,
+    'test-commands': {
+      type: 'boolean',
+      help: 'Enable CONFIG and DEBUG for every client, as Redis test suites require. Without a manifest, start a cluster that has no TLS, users or replicas.',
+    },
+    shards: {
+      type: 'string',
+      value: 'N',
+      help: 'The number of shards, with `--test-commands` and no manifest.',
+      fallback: '1',
+    },
+    plain: {
+      type: 'boolean',
+      help: 'Use standalone mode, with `--test-commands` and no manifest.',
+    },
   },
   async run(options, manifests) {
     const { data = '.data', once = false, 'test-commands': testCommands = false } = options;

@@ -1,7 +1,4 @@
 /** `holdfast logs`: prints the logs of a cluster's members, merged by time. */
-import { errorMessage } from '#kube/errors.ts';
-import { pathOf } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
 import {
   findCluster,
   ifAllowed,
@@ -16,22 +13,34 @@ import { TERMINAL } from '#cli/paint.ts';
 import { printableLog } from '#cli/printable-log.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
 import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
-import { type LogLine, logLine, logText, merged } from '#cli/words/log.ts';
+import { logLine, type LogLine, logText, merged } from '#cli/words/log.ts';
+import { errorMessage } from '#kube/errors.ts';
+import { pathOf } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 const DEFAULT_LINES = 100;
 
 export const logs: Verb = {
+  group: 'inspect',
+  summary: 'Print the logs of all members, merged by time',
   synopsis: 'logs CLUSTER [MEMBER…] [--tail N] [--follow]',
-  help: `logs shows the logs of all members, or of those named, in the order of time and readable; with -o json as they were
-written, one object a line.
-
-  --tail N         of each member (default: ${DEFAULT_LINES})
-  -f, --follow     and what is written from now on, until Ctrl-C
-`,
+  description: [
+    'Print the logs of all members, or of the named members, merged by time. With `-o json`, print the original lines, one JSON object per line.',
+  ],
+  examples: ['logs shop', 'logs shop shop-0001-001 --follow'],
   options: {
     ...KUBE_OPTIONS,
-    tail: { type: 'string' },
-    follow: { type: 'boolean', short: 'f' },
+    tail: {
+      type: 'string',
+      value: 'N',
+      help: 'The number of recent lines to print for each member.',
+      fallback: String(DEFAULT_LINES),
+    },
+    follow: {
+      type: 'boolean',
+      short: 'f',
+      help: 'Keep printing new lines until you press Ctrl-C.',
+    },
   },
   async run(options, operands) {
     const [name, ...members] = operands;

@@ -6,24 +6,31 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { styleText } from 'node:util';
-import { PACKAGE_ROOT } from '#cli/package-root.ts';
 import type { Cluster, Redis } from 'ioredis';
+import { PACKAGE_ROOT } from '#cli/package-root.ts';
+import { redisCli } from '#cli/redis-cli.ts';
+import { memberLines, seconds, untilInterrupted } from '#cli/terminal.ts';
+import { UsageError, type Verb } from '#cli/verb.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { choosePorts, LOOPBACK, PortError } from '#local/ports.ts';
-import { redisCli } from '#cli/redis-cli.ts';
-import { memberLines, seconds, untilInterrupted } from '#cli/terminal.ts';
-import { UsageError, type Verb } from '#cli/verb.ts';
 
 export const quickstart: Verb = {
+  group: 'local',
+  summary: 'Start a demo cluster and show that it survives a crash',
   synopsis: 'quickstart [--plain] [--once]',
-  help: `quickstart starts a cluster on this machine, writes a key, kills the primary, reads the key, and leaves the
-cluster running until Ctrl-C; with --once it ends there. It keeps nothing.
-
-  --plain          a cluster that is one plain Redis, for programs that know no clusters
-`,
-  options: { once: { type: 'boolean' }, plain: { type: 'boolean' } },
+  description: [
+    'Start a cluster on this machine, write a key, kill the primary and read the key back. The cluster then runs until you press Ctrl-C. Its data is deleted when it stops.',
+  ],
+  examples: ['quickstart', 'quickstart --plain --once'],
+  options: {
+    once: { type: 'boolean', help: 'Stop right after the demonstration.' },
+    plain: {
+      type: 'boolean',
+      help: 'Use standalone mode, for clients without Redis Cluster support.',
+    },
+  },
   async run({ once = false, plain = false }, operands) {
     if (operands.length > 0)
       throw new UsageError(

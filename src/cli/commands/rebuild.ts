@@ -1,15 +1,18 @@
 /** `holdfast rebuild`: replaces a member's volume with an empty one, which is filled from the rest of its shard. */
-import { listAt, stringAt } from '#kube/object.ts';
-import { chooseMembers, COMMAND_OPTIONS, confirm, giveOrder } from '#cli/command.ts';
+import { chooseMembers, confirm, CONFIRM_OPTIONS, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 
 export const rebuild: Verb = {
+  group: 'operate',
+  summary: 'Replace the volume of a member and resynchronize its data',
   synopsis: 'rebuild CLUSTER MEMBER [--yes] [--no-wait]',
-  help: `rebuild gives a member a new volume: it comes back as a new member, and gets all data from its shard. It is refused while
-the shard cannot spare the member. The old claim is deleted afterwards where storage.reclaimPolicy is Delete.
-`,
-  options: { ...KUBE_OPTIONS, ...COMMAND_OPTIONS },
+  description: [
+    'Give a member a new, empty volume. It rejoins its shard as a new member and copies all data from the other members. The operator refuses the request if the shard cannot spare the member. The old claim is deleted afterward if `storage.reclaimPolicy` is `Delete`.',
+  ],
+  examples: ['rebuild shop shop-0001-002'],
+  options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
   async run(options, operands) {
     const [name, member, ...others] = operands;
     if (name === undefined || member === undefined || others.length > 0) {

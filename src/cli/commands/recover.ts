@@ -1,15 +1,18 @@
 /** `holdfast recover`: forces a local shard that permanently lost its majority to continue with one member. */
-import { orderRecovery } from '#local/recovery.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
+import { orderRecovery } from '#local/recovery.ts';
+import { DATA_FLAG } from './local.ts';
 
 export const recover: Verb = {
+  group: 'local',
+  summary: 'Force a shard that lost its majority to continue',
   synopsis: 'recover CLUSTER SHARD/MEMBER:ENTRY [--data DIR]',
-  help: `recover has a shard of a local cluster go on with one member when the disks of most others are lost for good. What
-only those had is lost. local says when a shard has no majority, and which member has how much of its log.
-
-  SHARD/MEMBER:ENTRY  as local says it, such as 0001/shop-0001-001:1234
-`,
-  options: { data: { type: 'string' } },
+  description: [
+    'Force a local shard to continue with one surviving member after it has permanently lost its majority. Writes stored only on the lost disks are discarded.',
+    'When a shard has no majority, `local` prints how much of the log each surviving member has. Copy `SHARD/MEMBER:ENTRY` from that output.',
+  ],
+  examples: ['recover shop 0001/shop-0001-001:1234'],
+  options: { data: DATA_FLAG },
   run({ data = '.data' }, [cluster, order]) {
     if (order === undefined)
       throw new UsageError('recover requires CLUSTER and SHARD/MEMBER:ENTRY');

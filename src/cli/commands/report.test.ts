@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { report } from './report.ts';
 import { CLUSTERS, EVENTS, Kubernetes, PODS } from '#cli/testing/kubernetes.ts';
+import { report } from './report.ts';
 
 const SECRET = 'pl4nted/se"cret+value';
 const ENCODED = Buffer.from(SECRET).toString('base64');

@@ -1,8 +1,6 @@
 /** `holdfast report`: writes a support archive for a cluster, with secrets redacted. */
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import type { KindName } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
 import { connectionSecretName, LABELS } from '#api/names.ts';
 import {
   findCluster,
@@ -15,7 +13,6 @@ import {
   writeJson,
 } from '#cli/kube.ts';
 import { metricsText, podsOf } from '#cli/members.ts';
-import { look } from './status.ts';
 import type { Verb } from '#cli/verb.ts';
 import { size } from '#cli/words/amounts.ts';
 import { concerns } from '#cli/words/events.ts';
@@ -23,15 +20,28 @@ import { PLAIN } from '#cli/words/paint.ts';
 import { Redactor } from '#cli/words/redact.ts';
 import { archive, type ArchivedFile } from '#cli/words/tar.ts';
 import { treeOf } from '#cli/words/tree.ts';
+import type { KindName } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { look } from './status.ts';
 
 export const report: Verb = {
+  group: 'inspect',
+  summary: 'Write a support archive with secrets redacted',
   synopsis: 'report CLUSTER [--file FILE]',
-  help: `report writes objects, events, logs and metrics of a cluster into one file for whoever helps you. Values of Secrets and of
-environment variables, passwords and keys are left out; names, addresses and what logs say are not, so look into it first.
-
-  --file FILE      where to (default: CLUSTER-report.tar.gz)
-`,
-  options: { ...KUBE_OPTIONS, file: { type: 'string' } },
+  description: [
+    'Write the objects, events, logs and metrics of a cluster to one archive for troubleshooting.',
+    'The values of Secrets and environment variables, passwords and private keys are redacted. Names, addresses and other log content are not, so review the archive before you share it.',
+  ],
+  examples: ['report shop'],
+  options: {
+    ...KUBE_OPTIONS,
+    file: {
+      type: 'string',
+      value: 'FILE',
+      help: 'The archive to write.',
+      fallback: '`CLUSTER-report.tar.gz`',
+    },
+  },
   async run(options, operands) {
     const name = oneCluster('report', operands);
     const asJson = wantsJson(options);

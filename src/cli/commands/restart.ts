@@ -1,14 +1,17 @@
 /** `holdfast restart`: restarts members one at a time while the cluster keeps serving clients. */
-import { chooseMembers, COMMAND_OPTIONS, confirm, giveOrder } from '#cli/command.ts';
+import { chooseMembers, confirm, CONFIRM_OPTIONS, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { UsageError, type Verb } from '#cli/verb.ts';
 
 export const restart: Verb = {
+  group: 'operate',
+  summary: 'Restart members one at a time',
   synopsis: 'restart CLUSTER [MEMBER…] [--yes] [--no-wait]',
-  help: `restart has the pods of all members made again, or of those named, one after the other: the next one when the last one is
-back, primaries last, after they have handed over. The operator does it, and goes on when this program is ended.
-`,
-  options: { ...KUBE_OPTIONS, ...COMMAND_OPTIONS },
+  description: [
+    'Restart the pods of all members, or of the named members, one at a time. Each restart waits until the previous member is back. Primaries restart last, after a switchover. The operator performs the restart and continues if you interrupt this command.',
+  ],
+  examples: ['restart shop', 'restart shop shop-0001-002 --yes'],
+  options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
   async run(options, operands) {
     const [name, ...asked] = operands;
     if (name === undefined) throw new UsageError('restart requires a cluster name');

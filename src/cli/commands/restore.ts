@@ -5,43 +5,68 @@
  */
 import { stringify } from 'yaml';
 import { API_VERSION } from '#api/kinds.ts';
-import { describeErrors, parseManifest } from '#api/schema/parse.ts';
-import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { LABELS } from '#api/names.ts';
-import { clustersIn, createNew, findCluster, ifAllowed, type Kube } from '#cli/kube.ts';
-import { KUBE_OPTIONS, nameTaken, withKube, writeJson } from '#cli/kube.ts';
-import { localRestore, readExpiry } from './local-backups.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import {
+  clustersIn,
+  createNew,
+  findCluster,
+  ifAllowed,
+  type Kube,
+  KUBE_OPTIONS,
+  nameTaken,
+  withKube,
+  writeJson,
+} from '#cli/kube.ts';
 import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
 import { follow, readWaiting, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { inheritance } from '#cli/words/inheritance.ts';
 import { restoreProgress, whyNotRestorable } from '#cli/words/progress.ts';
+import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { EXPIRY_FLAG, localRestore, readExpiry } from './local-backups.ts';
 
 const MOST_NAMED = 10;
 
 export const restore: Verb = {
-  synopsis: 'restore SNAPSHOT NAME [--like CLUSTER] [--acl NAME] [--dry-run] [--no-wait]',
-  help: `restore SNAPSHOT NAME makes a new cluster on Kubernetes that begins with a Snapshot, and waits until it serves. It gets the
-spec of the cluster that was backed up; when that is gone, say --like or --acl. No cluster that exists is changed.
-
-  --like CLUSTER   takes the spec of this cluster
-  --acl NAME       who may connect; open-access for everyone
-  --shards N       another number of shards
-  --replicas N     another number of replicas of each shard
-  --expiry shift   keys have as much time left as when the backup was made (default: keep)
-  --dry-run        prints the manifest, and makes nothing
-  --timeout TIME   how long it waits, as 90s, 10m or 2h (default: 1h)
-`,
+  group: 'backup',
+  summary: 'Create a new cluster from a backup or an RDB file',
+  synopsis: 'restore SNAPSHOT NAME [--like CLUSTER] [--acl NAME]',
+  description: [
+    'Create a cluster on Kubernetes from a Snapshot and wait until it is ready. Existing clusters are never modified.',
+    'The new cluster copies the spec of the cluster that was backed up. If that cluster no longer exists, pass `--like` or `--acl`.',
+  ],
+  examples: ['restore monday shop-copy', 'restore monday shop-copy --shards 3 --dry-run'],
   options: {
     ...KUBE_OPTIONS,
+    like: {
+      type: 'string',
+      value: 'CLUSTER',
+      help: 'The cluster whose spec is copied.',
+      fallback: 'the cluster that was backed up',
+    },
+    acl: {
+      type: 'string',
+      value: 'NAME',
+      help: 'The ACL of the new cluster. `open-access` admits every client.',
+      fallback: 'from the copied spec',
+    },
+    shards: {
+      type: 'string',
+      value: 'N',
+      help: 'The number of shards.',
+      fallback: 'from the copied spec, or else from the backup',
+    },
+    replicas: {
+      type: 'string',
+      value: 'N',
+      help: 'The number of replicas per shard.',
+      fallback: 'from the copied spec',
+    },
+    expiry: EXPIRY_FLAG,
+    'dry-run': { type: 'boolean', help: 'Print the manifest and create nothing.' },
     ...WAIT_OPTIONS,
-    like: { type: 'string' },
-    acl: { type: 'string' },
-    shards: { type: 'string' },
-    replicas: { type: 'string' },
-    expiry: { type: 'string' },
-    'dry-run': { type: 'boolean' },
   },
-  local: { verb: localRestore, leastOperands: 3 },
+  local: { form: localRestore, leastOperands: 3 },
   async run(options, [snapshotName, name]) {
     if (name === undefined || `${snapshotName}${name}`.includes('/')) {
       throw new UsageError(

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EVENTS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
-import { status } from './status.ts';
 import { VerbError } from '#cli/verb.ts';
+import { status } from './status.ts';
 
 let kube: Kubernetes;
 

@@ -1,5 +1,4 @@
 /** `holdfast status`: prints the health of clusters, with their shards, members and problems. */
-import type { KubeObject } from '#kube/object.ts';
 import {
   clustersIn,
   findCluster,
@@ -18,19 +17,24 @@ import { type ClusterPicture, pictureOf } from '#cli/words/cluster.ts';
 import { latestEvents } from '#cli/words/events.ts';
 import { pictureOfPod } from '#cli/words/pods.ts';
 import { treeOf } from '#cli/words/tree.ts';
+import type { KubeObject } from '#kube/object.ts';
 
 export const status: Verb = {
+  group: 'inspect',
+  summary: 'Show health, shards, members, problems and suggested fixes',
   synopsis: 'status [CLUSTER] [--all-namespaces] [--watch]',
-  help: `status tells how a cluster is, or each of the namespace: first whether it is healthy, then its shards and members,
-what is wrong, what is being done, and what there is to do about it. It ends with 1 when one is not healthy.
-
-  -A, --all-namespaces  clusters of every namespace
-  -w, --watch           again every two seconds, until Ctrl-C
-`,
+  description: [
+    'Show the health of a cluster, or of every cluster in the namespace: its shards and members, problems with suggested fixes, operations in progress and recent events. The exit code is 1 if a cluster is unhealthy.',
+  ],
+  examples: ['status shop', 'status --all-namespaces -o json'],
   options: {
     ...KUBE_OPTIONS,
-    'all-namespaces': { type: 'boolean', short: 'A' },
-    watch: { type: 'boolean', short: 'w' },
+    'all-namespaces': { type: 'boolean', short: 'A', help: 'Show the clusters in all namespaces.' },
+    watch: {
+      type: 'boolean',
+      short: 'w',
+      help: 'Refresh every two seconds until you press Ctrl-C.',
+    },
   },
   async run(options, operands) {
     if (operands.length > 1) throw new UsageError('status accepts at most one cluster name');

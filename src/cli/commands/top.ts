@@ -16,10 +16,13 @@ import { loadLines, loadOf } from '#cli/words/load.ts';
 const BETWEEN_MS = 1000;
 
 export const top: Verb = {
+  group: 'inspect',
+  summary: 'Show the load and memory use of each shard',
   synopsis: 'top CLUSTER',
-  help: `top shows for each shard how many commands it runs in a second, its memory, keys and connections, and how long the
-slowest of its disks takes for a sync while somebody writes, from the metrics of its members.
-`,
+  description: [
+    'Show the commands per second, memory use, keys and connections of each shard, and the sync time of its slowest disk while there are writes. The values come from the metrics of the members.',
+  ],
+  examples: ['top shop'],
   options: KUBE_OPTIONS,
   async run(options, operands) {
     const name = oneCluster('top', operands);

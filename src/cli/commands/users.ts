@@ -1,7 +1,4 @@
 /** `holdfast users`: prints the users of a cluster, their permissions and whether their passwords are applied. */
-import { isNotFound } from '#kube/errors.ts';
-import { stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
 import {
   findCluster,
   type Kube,
@@ -13,13 +10,18 @@ import {
 } from '#cli/kube.ts';
 import { TERMINAL } from '#cli/paint.ts';
 import { EXIT, type Verb } from '#cli/verb.ts';
-import { accessOf, accessLines } from '#cli/words/access.ts';
+import { accessLines, accessOf } from '#cli/words/access.ts';
+import { isNotFound } from '#kube/errors.ts';
+import { type KubeObject, stringAt } from '#kube/object.ts';
 
 export const users: Verb = {
+  group: 'inspect',
+  summary: 'List users and their permissions',
   synopsis: 'users CLUSTER',
-  help: `users lists whom a cluster admits, what they may do, whether their password Secrets are there, and whether every member
-has them. It ends with 1 when one of them is not in force as asked for.
-`,
+  description: [
+    'List the users in the ACL of a cluster with their permissions. The output shows whether their password Secrets exist and whether every member has applied them. The exit code is 1 if the ACL is not fully applied.',
+  ],
+  examples: ['users shop'],
   options: KUBE_OPTIONS,
   async run(options, operands) {
     const name = oneCluster('users', operands);

@@ -1,20 +1,20 @@
 /** A test fixture for subcommands: a fake API server, a kubeconfig for it, and a healthy cluster. */
-import type { ServerResponse } from 'node:http';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { invariant } from '#base/invariant.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { invariant } from '#base/invariant.ts';
+import type { GivenOptions, Verb } from '#cli/verb.ts';
+import type { KubeObject } from '#kube/object.ts';
+import { FakeApiServer, type SeenRequest } from '#kube/testing/fake-api-server.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   type ClusterInput,
   NOW,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { plan } from '#operator/controllers/memorycluster/plan.ts';
-import type { KubeObject } from '#kube/object.ts';
-import { FakeApiServer, type SeenRequest } from '#kube/testing/fake-api-server.ts';
-import type { GivenOptions, Verb } from '../verb.ts';
 
 export const CLUSTERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/memoryclusters';
 export const PODS = '/api/v1/namespaces/app/pods';

@@ -1,8 +1,6 @@
 /** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
-import { listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
-import { columns } from './paint.ts';
-import type { Paint } from './paint.ts';
+import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { columns, type Paint } from './paint.ts';
 
 export interface AccessFacts {
   readonly cluster: KubeObject;

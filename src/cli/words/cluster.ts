@@ -2,12 +2,11 @@
  * Combines a MemoryCluster, its pods, its events and its members' metrics into one view of the cluster's health. The
  * view is the JSON output of `holdfast status`, so its property names must not change.
  */
-import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
-import type { ConditionValue } from '#api/schema/blocks.ts';
-import { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
-import type { ConditionInfo } from '#api/conditions/conditions.ts';
+import { CLUSTER_CONDITIONS, type ConditionInfo } from '#api/conditions/conditions.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { connectionSecretName } from '#api/names.ts';
+import type { ConditionValue } from '#api/schema/blocks.ts';
+import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
 import type { MemberFigures } from './metrics.ts';
 import type { PodPicture } from './pods.ts';
 

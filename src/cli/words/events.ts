@@ -1,6 +1,5 @@
 /** Selects and summarizes the Kubernetes Events of a cluster. */
-import { numberAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { type KubeObject, numberAt, stringAt } from '#kube/object.ts';
 import type { EventPicture } from './cluster.ts';
 
 const SHOWN = 5;

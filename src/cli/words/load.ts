@@ -1,10 +1,8 @@
 /** Computes the load of each shard from two scrapes of its members' metrics. */
-import { listAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { size } from './amounts.ts';
 import type { MemberFigures } from './metrics.ts';
-import { columns } from './paint.ts';
-import type { Paint } from './paint.ts';
+import { columns, type Paint } from './paint.ts';
 
 export interface ShardLoad {
   readonly shard: string;

@@ -1,6 +1,5 @@
 /** Summarizes the state of a member's pod. */
-import { fieldAt, isRecord, listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { fieldAt, isRecord, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
 export interface PodPicture {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Derives the progress of a backup or a restore from the status of its Snapshot or MemoryCluster. */
-import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { connectionSecretName } from '#api/names.ts';
+import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { size } from './amounts.ts';
 
 export interface Progress {

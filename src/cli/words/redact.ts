@@ -3,8 +3,7 @@
  * base64. Likely secrets are removed by position or pattern: values of environment variables, fields named like
  * passwords, credentials in URLs, and private keys.
  */
-import { isRecord } from '#kube/object.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { isRecord, type KubeObject } from '#kube/object.ts';
 
 export const LEFT_OUT = '(redacted)';
 

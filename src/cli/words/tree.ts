@@ -1,8 +1,7 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
 import { ago, size } from './amounts.ts';
 import type { ClusterPicture, Finding, MemberPicture } from './cluster.ts';
-import { columns } from './paint.ts';
-import type { Paint } from './paint.ts';
+import { columns, type Paint } from './paint.ts';
 
 export interface TreeOptions {
   readonly paint: Paint;
