@@ -17,10 +17,16 @@ import { status } from '#cli/commands/status.ts';
 import { top } from '#cli/commands/top.ts';
 import { users } from '#cli/commands/users.ts';
 import { completion } from './complete.ts';
-import { type CommandForm, type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
+import {
+  type CommandForm,
+  optionsOf,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from './subcommand.ts';
 
 /** All subcommands by name, in the order of the help. */
-export const VERBS: ReadonlyMap<string, Verb> = new Map([
+export const VERBS: ReadonlyMap<string, Subcommand> = new Map([
   ['quickstart', quickstart],
   ['local', local],
   ['recover', recover],
@@ -47,7 +53,7 @@ export type CommandLine =
   | { readonly wants: 'help'; readonly topic: string }
   | {
       readonly wants: CommandForm;
-      readonly options: GivenOptions;
+      readonly options: ParsedFlags;
       readonly operands: readonly string[];
     };
 
@@ -65,27 +71,31 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   if (values['help'] === true) return { wants: 'help', topic: name };
   const named = VERBS.get(name);
   if (named === undefined) throw new UsageError(`unknown command ${name}`);
-  const verb = formOf(named, Object.keys(values), operands);
-  const where = verb === named ? '' : ' in local mode';
-  const refused = Object.keys(values).find((option) => !(option in verb.options));
+  const subcommand = formOf(named, Object.keys(values), operands);
+  const where = subcommand === named ? '' : ' in local mode';
+  const refused = Object.keys(values).find((option) => !(option in subcommand.options));
   if (refused !== undefined) throw new UsageError(`${name}${where} does not accept --${refused}`);
-  return { wants: verb, options: values, operands };
+  return { wants: subcommand, options: values, operands };
 }
 
-function formOf(verb: Verb, options: readonly string[], operands: readonly string[]): CommandForm {
-  if (verb.local === undefined) return verb;
-  const { form, leastOperands } = verb.local;
+function formOf(
+  subcommand: Subcommand,
+  options: readonly string[],
+  operands: readonly string[],
+): CommandForm {
+  if (subcommand.local === undefined) return subcommand;
+  const { form, minOperands } = subcommand.local;
   const isLocalOnly = (option: string): boolean =>
-    option in form.options && !(option in verb.options);
-  return operands.length >= leastOperands || options.some(isLocalOnly) ? form : verb;
+    option in form.options && !(option in subcommand.options);
+  return operands.length >= minOperands || options.some(isLocalOnly) ? form : subcommand;
 }
 
 /** Flags may precede the subcommand, so the parser accepts the flags of all subcommands. */
 function parse(args: readonly string[]) {
-  const ofVerbs = [...VERBS.values()].map(optionsOf);
+  const ofSubcommands = [...VERBS.values()].map(optionsOf);
   const options = Object.assign(
     { help: { type: 'boolean', short: 'h' }, version: { type: 'boolean' } },
-    ...ofVerbs,
+    ...ofSubcommands,
   ) as ParseArgsOptionsConfig;
   try {
     return parseArgs({ args: [...args], allowPositionals: true, options });

@@ -29,12 +29,12 @@ test.each([
   [['h'], 'help\n:4\n'],
   [['help', 'l'], 'local\n:4\n'],
   [['local', 'x'], ':0\n'],
-])('after %j, completion suggests %j', async (words, said) => {
-  const verb = {
+])('after %j, completion suggests %j', async (words, output) => {
+  const subcommand = {
     ...completion,
     run: () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]),
   };
-  expect((await kube.run(verb, [])).stdout).toBe(said);
+  expect((await kube.run(subcommand, [])).stdout).toBe(output);
 });
 
 test('completion suggests nothing if Kubernetes is unreachable', async () => {

@@ -6,8 +6,8 @@
 import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
 import { whyNotRestorable } from '#cli/words/progress.ts';
 import { listAt, stringAt } from '#kube/object.ts';
-import { clustersIn, withKube } from './kube.ts';
-import { type GivenOptions, optionsOf, UsageError, type Verb } from './verb.ts';
+import { listClusters, withKube } from './kube.ts';
+import { optionsOf, type ParsedFlags, type Subcommand, UsageError } from './subcommand.ts';
 
 const SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_holdfast() {
@@ -28,7 +28,7 @@ compdef _holdfast holdfast
 `,
 };
 
-export const completion: Verb = {
+export const completion: Subcommand = {
   group: 'other',
   summary: 'Print a shell completion script',
   synopsis: 'completion bash|zsh',
@@ -49,37 +49,40 @@ export const completion: Verb = {
 
 /** @param words the arguments so far. The last one is being completed and may be ''. */
 export async function complete(
-  verbs: ReadonlyMap<string, Verb>,
-  words: readonly string[],
+  subcommands: ReadonlyMap<string, Subcommand>,
+  typed: readonly string[],
 ): Promise<void> {
-  const word = words.at(-1) ?? '';
-  const { options, operands } = parsePartial(verbs, words.slice(0, -1));
+  const word = typed.at(-1) ?? '';
+  const { options, operands } = parsePartial(subcommands, typed.slice(0, -1));
   const [name, ...given] = operands;
-  const verb = verbs.get(name ?? '');
-  const isOfKube = verb !== undefined && 'kubeconfig' in verb.options;
+  const subcommand = subcommands.get(name ?? '');
+  const usesKube = subcommand !== undefined && 'kubeconfig' in subcommand.options;
   const suggestions =
-    verb === undefined
-      ? [...verbs.keys(), 'help']
+    subcommand === undefined
+      ? [...subcommands.keys(), 'help']
       : word.startsWith('-')
-        ? [...Object.keys(optionsOf(verb)), 'help'].map((option) => `--${option}`)
-        : isOfKube
+        ? [...Object.keys(optionsOf(subcommand)), 'help'].map((option) => `--${option}`)
+        : usesKube
           ? // If the Kubernetes request fails, suggest nothing.
-            await names(verb, given, options).catch(() => [])
+            await names(subcommand, given, options).catch(() => [])
           : [];
-  const fitting = suggestions.filter((one) => one.startsWith(word));
-  const takesFiles = verb !== undefined && (!isOfKube || verb.local !== undefined);
-  process.stdout.write(`${[...fitting, takesFiles ? ':0' : ':4'].join('\n')}\n`);
+  const matching = suggestions.filter((one) => one.startsWith(word));
+  const takesFiles = subcommand !== undefined && (!usesKube || subcommand.local !== undefined);
+  process.stdout.write(`${[...matching, takesFiles ? ':0' : ':4'].join('\n')}\n`);
 }
 
 /** Parses a command line that may be incomplete or invalid. */
 export function parsePartial(
-  verbs: ReadonlyMap<string, Verb>,
-  words: readonly string[],
-): { options: GivenOptions; operands: readonly string[] } {
-  const args = [...words];
+  subcommands: ReadonlyMap<string, Subcommand>,
+  typed: readonly string[],
+): { options: ParsedFlags; operands: readonly string[] } {
+  const args = [...typed];
   const { values, positionals } = parseArgs({
     args,
-    options: Object.assign({}, ...[...verbs.values()].map(optionsOf)) as ParseArgsOptionsConfig,
+    options: Object.assign(
+      {},
+      ...[...subcommands.values()].map(optionsOf),
+    ) as ParseArgsOptionsConfig,
     strict: false,
     allowPositionals: true,
   });
@@ -88,9 +91,9 @@ export function parsePartial(
 
 /** Suggests Snapshots or clusters, and after a cluster its shards and members, according to the synopsis. */
 async function names(
-  { synopsis }: Verb,
+  { synopsis }: Subcommand,
   given: readonly string[],
-  options: GivenOptions,
+  options: ParsedFlags,
 ): Promise<string[]> {
   let found: string[] = [];
   await withKube(options, async (kube) => {
@@ -102,7 +105,7 @@ async function names(
       found = whole.map(({ metadata }) => metadata.name);
       return;
     }
-    const clusters = await clustersIn(kube, kube.namespace);
+    const clusters = await listClusters(kube, kube.namespace);
     if (given.length === 0 || isModel) {
       if (synopsis.includes('CLUSTER')) found = clusters.map(({ metadata }) => metadata.name);
       return;

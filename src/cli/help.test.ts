@@ -14,7 +14,9 @@ afterEach(() => {
 });
 
 const NAMES = [...VERBS.keys()];
-const FORMS = [...VERBS].flatMap(([name, verb]) => formsOf(verb).map((form) => ({ name, form })));
+const FORMS = [...VERBS].flatMap(([name, subcommand]) =>
+  formsOf(subcommand).map((form) => ({ name, form })),
+);
 
 function linesOf(topic: string): string[] {
   return helpText(VERBS, topic).trimEnd().split('\n');

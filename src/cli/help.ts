@@ -1,10 +1,16 @@
 /** Renders the help for the terminal from the table of subcommands. */
 import { KUBE_OPTIONS } from './kube.ts';
-import { type CommandForm, type Flag, type Flags, programName, type Verb } from './verb.ts';
+import {
+  type CommandForm,
+  type Flag,
+  type Flags,
+  programName,
+  type Subcommand,
+} from './subcommand.ts';
 
 const WIDTH = 80;
 
-export const GROUP_TITLES: Readonly<Record<Verb['group'], string>> = {
+export const GROUP_TITLES: Readonly<Record<Subcommand['group'], string>> = {
   local: 'Run clusters on this machine',
   inspect: 'Inspect clusters on Kubernetes',
   operate: 'Operate clusters on Kubernetes',
@@ -13,24 +19,24 @@ export const GROUP_TITLES: Readonly<Record<Verb['group'], string>> = {
 };
 
 /** Returns the help of the subcommand `topic`, or the top-level help if there is no such subcommand. */
-export function helpText(verbs: ReadonlyMap<string, Verb>, topic: string): string {
-  const verb = verbs.get(topic);
-  if (verb === undefined) return `${overview(verbs).join('\n')}\n`;
-  return formsOf(verb).map(formHelp).join('\n');
+export function helpText(subcommands: ReadonlyMap<string, Subcommand>, topic: string): string {
+  const subcommand = subcommands.get(topic);
+  if (subcommand === undefined) return `${overview(subcommands).join('\n')}\n`;
+  return formsOf(subcommand).map(formHelp).join('\n');
 }
 
 /** Returns the lines that follow a usage error. */
-export function usageHint(verbs: ReadonlyMap<string, Verb>, name: string): string {
-  const verb = verbs.get(name);
+export function usageHint(subcommands: ReadonlyMap<string, Subcommand>, name: string): string {
+  const subcommand = subcommands.get(name);
   const program = programName();
-  if (verb === undefined)
+  if (subcommand === undefined)
     return `${generalUsage()}\nRun "${program} --help" to list the commands.\n`;
-  const synopses = formsOf(verb).map(({ synopsis }) => `${program} ${synopsis}`);
+  const synopses = formsOf(subcommand).map(({ synopsis }) => `${program} ${synopsis}`);
   return `Usage: ${synopses.join('\n       ')}\nRun "${program} ${name} --help" for details.\n`;
 }
 
-export function formsOf(verb: Verb): readonly CommandForm[] {
-  return verb.local === undefined ? [verb] : [verb, verb.local.form];
+export function formsOf(subcommand: Subcommand): readonly CommandForm[] {
+  return subcommand.local === undefined ? [subcommand] : [subcommand, subcommand.local.form];
 }
 
 /** Separates a form's own flags from those that all Kubernetes subcommands share. */
@@ -57,9 +63,9 @@ function generalUsage(): string {
   return `Usage: ${programName()} COMMAND [ARGUMENT…] [FLAG…]`;
 }
 
-function overview(verbs: ReadonlyMap<string, Verb>): string[] {
-  const groups = Map.groupBy(verbs, ([, { group }]) => group);
-  const width = Math.max(...[...verbs.keys()].map((name) => name.length));
+function overview(subcommands: ReadonlyMap<string, Subcommand>): string[] {
+  const groups = Map.groupBy(subcommands, ([, { group }]) => group);
+  const width = Math.max(...[...subcommands.keys()].map((name) => name.length));
   return [
     generalUsage(),
     ...[...groups].flatMap(([group, members]) =>

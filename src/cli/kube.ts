@@ -2,11 +2,11 @@
  * Connects a subcommand to Kubernetes with the same kubeconfig, context and namespace as kubectl. The client package is
  * large, so it is loaded on demand.
  */
-import { refusalText } from '#cli/words/refusal.ts';
+import { describeApiFailure } from '#cli/words/api-failure.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { ApiError, DeadlineError, errorMessage, isConflict, isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { EXIT, type Flags, type GivenOptions, UsageError, VerbError } from './verb.ts';
+import { CommandError, EXIT, type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
 
 export const KUBE_OPTIONS = {
   namespace: {
@@ -45,7 +45,7 @@ export interface Kube {
 
 /** Runs `work` with a client, and converts its errors to messages and exit codes. */
 export async function withKube(
-  options: GivenOptions,
+  options: ParsedFlags,
   work: (kube: Kube) => Promise<void>,
 ): Promise<void> {
   const { chooseCluster, KubeConfigError } = await import('#kube/kubeconfig.ts');
@@ -59,37 +59,37 @@ export async function withKube(
     client = new KubeClient({ config: chosen.config, userAgent: 'holdfast-cli' });
     await work({ client, server, namespace: String(namespace ?? chosen.namespace) });
   } catch (error) {
-    if (error instanceof VerbError || error instanceof UsageError) throw error;
-    if (error instanceof KubeConfigError) throw new VerbError(error.message, EXIT.unknown);
-    const words = wordsOf(error, server);
-    if (words === null) throw error;
-    throw new VerbError(words, EXIT.unknown);
+    if (error instanceof CommandError || error instanceof UsageError) throw error;
+    if (error instanceof KubeConfigError) throw new CommandError(error.message, EXIT.unknown);
+    const text = describeKubeError(error, server);
+    if (text === null) throw error;
+    throw new CommandError(text, EXIT.unknown);
   } finally {
     client?.close();
   }
 }
 
 /** Error codes of node:net, node:tls and node:dns that mean the connection failed. */
-const UNREACHED =
+const CONNECTION_ERRORS =
   /^(?:E(?:CONN|HOST|NET|TIMEDOUT|NOTFOUND|AI_AGAIN|PROTO|PIPE)|CERT_|ERR_TLS|ERR_SSL|UNABLE_TO|SELF_SIGNED|DEPTH_ZERO)/;
 
 /** Describes a failed Kubernetes request. Returns null for any other error. */
-export function wordsOf(error: unknown, server: string): string | null {
-  if (error instanceof ApiError) return refusalText(error);
+export function describeKubeError(error: unknown, server: string): string | null {
+  if (error instanceof ApiError) return describeApiFailure(error);
   if (error instanceof DeadlineError) return `${server} did not respond: ${error.message}`;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return UNREACHED.test(code) ? `cannot reach ${server}: ${errorMessage(error)}` : null;
+  return CONNECTION_ERRORS.test(code) ? `cannot reach ${server}: ${errorMessage(error)}` : null;
 }
 
 /** Lists the MemoryClusters in `namespace`, or in all namespaces if it is ''. */
-export async function clustersIn({ client }: Kube, namespace: string): Promise<KubeObject[]> {
+export async function listClusters({ client }: Kube, namespace: string): Promise<KubeObject[]> {
   try {
     return [...(await client.list('MemoryCluster', namespace)).items];
   } catch (error) {
     if (!isNotFound(error)) throw error;
     const message =
       'Holdfast is not installed in this Kubernetes cluster: the MemoryCluster CRD is missing. Install the Helm chart.';
-    throw new VerbError(message, EXIT.unknown);
+    throw new CommandError(message, EXIT.unknown);
   }
 }
 
@@ -101,19 +101,19 @@ export async function findCluster(kube: Kube, name: string): Promise<KubeObject>
   } catch (error) {
     if (!isNotFound(error)) throw error;
   }
-  const there = (await clustersIn(kube, namespace)).map(({ metadata }) => metadata.name);
-  const elsewhere = await clustersIn(kube, '').catch(() => []);
-  const places = elsewhere
+  const inNamespace = (await listClusters(kube, namespace)).map(({ metadata }) => metadata.name);
+  const elsewhere = await listClusters(kube, '').catch(() => []);
+  const namespaces = elsewhere
     .filter(({ metadata }) => metadata.name === name)
     .map(({ metadata }) => metadata.namespace ?? '');
   const hint =
-    places.length > 0
-      ? `it exists in namespace ${places.join(', ')}: set --namespace`
-      : there.length > 0
-        ? `available clusters: ${there.join(', ')}`
+    namespaces.length > 0
+      ? `it exists in namespace ${namespaces.join(', ')}: set --namespace`
+      : inNamespace.length > 0
+        ? `available clusters: ${inNamespace.join(', ')}`
         : 'the namespace has no clusters';
   const message = `MemoryCluster ${name} not found in namespace ${namespace}; ${hint}`;
-  throw new VerbError(message, EXIT.unknown);
+  throw new CommandError(message, EXIT.unknown);
 }
 
 /** Creates the object. It never modifies an existing object with the same name. */
@@ -125,12 +125,14 @@ export async function createNew({ client }: Kube, object: KubeObject): Promise<K
   }
 }
 
-export function nameTaken(kind: string, name: string): VerbError {
-  return new VerbError(`${kind} ${name} already exists and was not changed: choose another name`);
+export function nameTaken(kind: string, name: string): CommandError {
+  return new CommandError(
+    `${kind} ${name} already exists and was not changed: choose another name`,
+  );
 }
 
 /** Returns the result of `read`. If the Kubernetes request fails, returns null and adds the reason to `hidden`. */
-export async function ifAllowed<T>(
+export async function tryRead<T>(
   what: string,
   hidden: string[],
   read: () => Promise<T>,
@@ -138,16 +140,16 @@ export async function ifAllowed<T>(
   try {
     return await read();
   } catch (error) {
-    const words = wordsOf(error, 'the API server');
-    if (words === null) throw error;
-    const line = `${what}: ${words}`;
+    const text = describeKubeError(error, 'the API server');
+    if (text === null) throw error;
+    const line = `${what}: ${text}`;
     if (!hidden.includes(line)) hidden.push(line);
     return null;
   }
 }
 
 /** Returns true for `-o json`, and rejects any other output format. */
-export function wantsJson({ output }: GivenOptions): boolean {
+export function wantsJson({ output }: ParsedFlags): boolean {
   if (output === undefined) return false;
   if (output === 'json') return true;
   throw new UsageError(`--output ${String(output)} must be json`);
@@ -158,9 +160,9 @@ export function writeJson(value: unknown): void {
 }
 
 /** Returns the only operand, which is a cluster name. */
-export function oneCluster(verb: string, operands: readonly string[]): string {
+export function oneCluster(subcommand: string, operands: readonly string[]): string {
   const [name, ...others] = operands;
-  if (name === undefined) throw new UsageError(`${verb} requires a cluster name`);
-  if (others.length > 0) throw new UsageError(`${verb} accepts only one cluster name`);
+  if (name === undefined) throw new UsageError(`${subcommand} requires a cluster name`);
+  if (others.length > 0) throw new UsageError(`${subcommand} accepts only one cluster name`);
   return name;
 }

@@ -92,8 +92,8 @@ test('local --once starts the cluster, prints its address and stops', {
   writeFileSync(manifest, JSON.stringify(object));
   const data = join(folder, 'data');
   // A flag may precede the subcommand.
-  const said = holdfast('--once', 'local', manifest, '--data', data, '--base-port', String(base));
-  expect(said.stdout).toContain(`127.0.0.1:${base}`);
-  expect(said.stdout).toContain(`redis-cli -c -p ${base} --tls --cacert ${data}/shop/ca.crt`);
+  const output = holdfast('--once', 'local', manifest, '--data', data, '--base-port', String(base));
+  expect(output.stdout).toContain(`127.0.0.1:${base}`);
+  expect(output.stdout).toContain(`redis-cli -c -p ${base} --tls --cacert ${data}/shop/ca.crt`);
   expect(readFileSync(join(data, 'shop', 'shop-0001-001', 'node.log'), 'utf8')).not.toBe('');
 });

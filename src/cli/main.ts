@@ -8,7 +8,7 @@ import { PortError } from '#local/ports.ts';
 import { readCommandLine, VERBS } from './command-line.ts';
 import { complete, parsePartial } from './complete.ts';
 import { helpText, usageHint } from './help.ts';
-import { UsageError, VerbError } from './verb.ts';
+import { CommandError, UsageError } from './subcommand.ts';
 
 async function run(args: readonly string[]): Promise<void> {
   if (args[0] === '__complete') return complete(VERBS, args.slice(1));
@@ -25,7 +25,7 @@ function version(): string {
 }
 
 /** Returns true for expected errors, which are printed without a stack trace. */
-function isForPeople(error: unknown): error is Error {
+function isExpected(error: unknown): error is Error {
   return (
     error instanceof ManifestError ||
     error instanceof PortError ||
@@ -45,10 +45,10 @@ try {
     const [name = ''] = parsePartial(VERBS, args).operands;
     process.stderr.write(`holdfast: ${error.message}\n\n${usageHint(VERBS, name)}`);
     process.exitCode = 2;
-  } else if (error instanceof VerbError) {
+  } else if (error instanceof CommandError) {
     process.stderr.write(`${error.message}\n`);
     process.exitCode = error.exitCode;
-  } else if (isForPeople(error)) {
+  } else if (isExpected(error)) {
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;
   } else {

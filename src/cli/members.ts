@@ -1,19 +1,19 @@
 /** Reads the pods of a cluster's members and their Prometheus metrics through the Kubernetes API. */
 import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
-import { figuresOf, type MemberFigures } from '#cli/words/metrics.ts';
+import { type MemberMetrics, parseMemberMetrics } from '#cli/words/metrics.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
-import { ifAllowed, type Kube } from './kube.ts';
+import { type Kube, tryRead } from './kube.ts';
 
 /** Returns the pods by member name. If they cannot be listed, returns null and adds the reason to `hidden`. */
-export async function podsOf(
+export async function listMemberPods(
   { client }: Kube,
   namespace: string,
   cluster: string,
   hidden: string[],
 ): Promise<ReadonlyMap<string, KubeObject> | null> {
   const labelSelector = `${LABELS.cluster}=${cluster},${LABELS.name}=${APP_NAME}`;
-  const list = await ifAllowed('pods', hidden, () =>
+  const list = await tryRead('pods', hidden, () =>
     client.list('Pod', namespace, { labelSelector }),
   );
   if (list === null) return null;
@@ -27,36 +27,36 @@ export async function podsOf(
 }
 
 /** The maximum number of members that are scraped concurrently. */
-const AT_ONCE = 20;
+const MAX_CONCURRENT_SCRAPES = 20;
 const DEADLINE_MS = 5000;
 
 /** Scrapes the members through the API server's proxy. The result omits members that do not respond. */
-export async function figuresOfMembers(
+export async function scrapeMembers(
   kube: Kube,
   pods: ReadonlyMap<string, KubeObject>,
   hidden: string[],
-): Promise<Map<string, MemberFigures>> {
-  const found = new Map<string, MemberFigures>();
-  const queue = [...pods].filter(([, pod]) => mayAnswer(pod));
+): Promise<Map<string, MemberMetrics>> {
+  const found = new Map<string, MemberMetrics>();
+  const queue = [...pods].filter(([, pod]) => mayRespond(pod));
   const worker = async (): Promise<void> => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
       const [member, { metadata }] = next;
-      const text = await ifAllowed('memory and lag', hidden, () => metricsText(kube, metadata));
-      if (text !== null) found.set(member, figuresOf(text));
+      const text = await tryRead('memory and lag', hidden, () => metricsText(kube, metadata));
+      if (text !== null) found.set(member, parseMemberMetrics(text));
     }
   };
-  await Promise.all(Array.from({ length: Math.min(AT_ONCE, queue.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT_SCRAPES, queue.length) }, worker));
   return found;
 }
 
 /** Returns false if the pod is unscheduled, waiting or terminating, so that a request cannot succeed. */
-export function mayAnswer(pod: KubeObject): boolean {
+export function mayRespond(pod: KubeObject): boolean {
   const [container] = listAt(pod, 'status', 'containerStatuses');
-  const hasNoNode = listAt(pod, 'status', 'conditions').some(
+  const isUnschedulable = listAt(pod, 'status', 'conditions').some(
     (one) => stringAt(one, 'type') === 'PodScheduled' && stringAt(one, 'status') === 'False',
   );
   const isWaiting = fieldAt(container, 'state', 'waiting') !== undefined;
-  return !hasNoNode && !isWaiting && pod.metadata.deletionTimestamp === undefined;
+  return !isUnschedulable && !isWaiting && pod.metadata.deletionTimestamp === undefined;
 }
 
 export async function metricsText(

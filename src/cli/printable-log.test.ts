@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { logLine, logText } from '#cli/words/log.ts';
-import { PLAIN } from '#cli/words/paint.ts';
+import { NO_STYLES } from '#cli/words/styles.ts';
 import { printableLog } from './printable-log.ts';
 
 const ATTACK = '\u001b]0;title\u0007\u009b2J\r\nforged';
-const show = (raw: string): string => logText(printableLog(logLine(raw, 'm', '')), PLAIN);
+const show = (raw: string): string => logText(printableLog(logLine(raw, 'm', '')), NO_STYLES);
 
 test.each([
   JSON.stringify({ level: 30, msg: ATTACK }),

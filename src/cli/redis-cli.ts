@@ -18,16 +18,16 @@ export function redisCli({
   const user = admitted.find(({ name }) => name === DEFAULT_USER) ?? admitted.at(0);
   if (user === undefined)
     return 'no client can log in: the ACL has no User with "on" in its access string';
-  const words = ['redis-cli', ...(clusterMode ? ['-c'] : []), '-p', String(endpoints[0].port)];
-  if (ca !== null) words.push('--tls', '--cacert', resolve(caFile));
-  if (user.name !== DEFAULT_USER) words.push('--user', user.name);
-  if (!user.noPassword) words.push('--askpass');
+  const args = ['redis-cli', ...(clusterMode ? ['-c'] : []), '-p', String(endpoints[0].port)];
+  if (ca !== null) args.push('--tls', '--cacert', resolve(caFile));
+  if (user.name !== DEFAULT_USER) args.push('--user', user.name);
+  if (!user.noPassword) args.push('--askpass');
   // redis-cli sends the user name only with a password. A user without a password accepts any.
-  else if (user.name !== DEFAULT_USER) words.push('--pass', '', '--no-auth-warning');
-  return words.map(quoted).join(' ');
+  else if (user.name !== DEFAULT_USER) args.push('--pass', '', '--no-auth-warning');
+  return args.map(quoted).join(' ');
 }
 
 /** Quotes an argument for a POSIX shell. */
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+function quoted(argument: string): string {
+  return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
 }

@@ -4,12 +4,12 @@ import { VERBS } from './command-line.ts';
 import { flagDefault, flagSyntax, GROUP_TITLES, splitFlags } from './help.ts';
 import { KUBE_OPTIONS } from './kube.ts';
 import { PACKAGE_ROOT } from './package-root.ts';
-import { type CommandForm, EXIT, type Flags } from './verb.ts';
+import { type CommandForm, EXIT, type Flags } from './subcommand.ts';
 
 export const REFERENCE_PATH = join(PACKAGE_ROOT, 'docs/reference/cli.md');
 
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
-  fine: 'The command succeeded. For `status` and `users`, everything is healthy.',
+  success: 'The command succeeded. For `status` and `users`, everything is healthy.',
   failed: 'The operation failed. For `status` and `users`, something is unhealthy.',
   usage: 'The command line is invalid, or a required `--yes` or `--acl` is missing.',
   unknown:
@@ -41,15 +41,15 @@ export function renderReference(): string {
         EXIT_MEANINGS[name as keyof typeof EXIT],
       ]),
     ),
-    ...[...VERBS].flatMap(([name, verb]) => [
+    ...[...VERBS].flatMap(([name, subcommand]) => [
       `## ${name}`,
-      ...(verb.local === undefined
-        ? formBlocks(verb)
+      ...(subcommand.local === undefined
+        ? formBlocks(subcommand)
         : [
             `### ${name} on Kubernetes`,
-            ...formBlocks(verb),
+            ...formBlocks(subcommand),
             `### ${name} in local mode`,
-            ...formBlocks(verb.local.form),
+            ...formBlocks(subcommand.local.form),
           ]),
     ]),
   ];

@@ -1,7 +1,7 @@
 /** Formats the events and addresses of a local cluster for the terminal, and handles Ctrl-C. */
 import { totalsOf } from '#backup/catalog/manifest.ts';
 import type { ListedBackup } from '#backup/catalog/task.ts';
-import { size } from '#cli/words/amounts.ts';
+import { size } from '#cli/words/units.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { LOOPBACK, portsOf } from '#local/ports.ts';
 

@@ -4,7 +4,7 @@ import type { Progress } from '#cli/words/progress.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { type Kube, wantsJson, writeJson } from './kube.ts';
-import { type Flags, type GivenOptions, UsageError, VerbError } from './verb.ts';
+import { CommandError, type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
 
 const DEFAULT_TIMEOUT = '1h';
 
@@ -18,19 +18,19 @@ export const WAIT_OPTIONS = {
   },
 } as const satisfies Flags;
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** Many blockers clear without intervention within this time. */
-const STUCK_PATIENCE_MS = 120_000;
+const STUCK_TIMEOUT_MS = 120_000;
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
 
-export interface Waiting {
+export interface WaitOptions {
   /** Null with `--no-wait`. */
   readonly timeoutMs: number | null;
   readonly asJson: boolean;
 }
 
 /** Call this before creating an object, so that an invalid command line creates nothing. */
-export function readWaiting(options: GivenOptions): Waiting {
+export function readWaitOptions(options: ParsedFlags): WaitOptions {
   const given = String(options['timeout'] ?? DEFAULT_TIMEOUT);
   const [, amount, unit] = /^([1-9]\d*)([smh])$/.exec(given) ?? [];
   if (unit === undefined)
@@ -45,42 +45,43 @@ export async function follow(
   kind: 'Snapshot' | 'MemoryCluster',
   made: KubeObject,
   progressOf: (object: KubeObject) => Progress,
-  { timeoutMs, asJson }: Waiting,
+  { timeoutMs, asJson }: WaitOptions,
 ): Promise<void> {
   const { name, uid } = made.metadata;
   const what = `${kind} ${name}`;
-  const see = `check it with kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
+  const hint = `check it with kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
   if (timeoutMs === null) {
     if (asJson) writeJson(made);
-    else process.stdout.write(`${what} was created; ${see}\n`);
+    else process.stdout.write(`${what} was created; ${hint}\n`);
     return;
   }
   let movedMs = performance.now();
   const untilMs = movedMs + timeoutMs;
-  let told = '';
+  let reported = '';
   for (;;) {
     const object = await client.get(kind, namespace, name).catch((error: unknown) => {
       if (isNotFound(error)) return null;
       throw error;
     });
-    if (object === null || object.metadata.uid !== uid) throw new VerbError(`${what} was deleted`);
-    const { state, words } = progressOf(object);
+    if (object === null || object.metadata.uid !== uid)
+      throw new CommandError(`${what} was deleted`);
+    const { state, text } = progressOf(object);
     const nowMs = performance.now();
     if (state !== 'stuck') movedMs = nowMs;
-    const isTooLong = nowMs >= untilMs || nowMs - movedMs >= STUCK_PATIENCE_MS;
+    const isTooLong = nowMs >= untilMs || nowMs - movedMs >= STUCK_TIMEOUT_MS;
     if (state === 'done' || state === 'failed' || isTooLong) {
       if (asJson) writeJson(object);
-      if (state === 'failed') throw new VerbError(`${what}: ${words}`);
+      if (state === 'failed') throw new CommandError(`${what}: ${text}`);
       if (state !== 'done') {
-        throw new VerbError(
-          `${what} is not ready: ${words}\nIt was not deleted and may still become ready; ${see}`,
+        throw new CommandError(
+          `${what} is not ready: ${text}\nIt was not deleted and may still become ready; ${hint}`,
         );
       }
-      if (!asJson) process.stdout.write(`${what}: ${words}\n`);
+      if (!asJson) process.stdout.write(`${what}: ${text}\n`);
       return;
     }
-    if (words !== told) process.stderr.write(`${what}: ${words}\n`);
-    told = words;
-    await sleep(LOOK_EVERY_MS);
+    if (text !== reported) process.stderr.write(`${what}: ${text}\n`);
+    reported = text;
+    await sleep(POLL_INTERVAL_MS);
   }
 }

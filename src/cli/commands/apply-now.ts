@@ -1,9 +1,9 @@
 /** `holdfast apply-now`: applies pending updates without waiting for the maintenance window. */
-import { confirm, CONFIRM_OPTIONS, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
-import type { Verb } from '#cli/verb.ts';
+import { confirm, CONFIRM_OPTIONS, runOperation } from '#cli/operation.ts';
+import type { Subcommand } from '#cli/subcommand.ts';
 
-export const applyNow: Verb = {
+export const applyNow: Subcommand = {
   group: 'operate',
   summary: 'Apply pending updates without waiting for the maintenance window',
   synopsis: 'apply-now CLUSTER [--yes] [--no-wait]',
@@ -17,7 +17,7 @@ export const applyNow: Verb = {
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       await confirm(`The members of ${name} will be restarted one at a time.`, options);
-      await giveCommand(kube, cluster, 'apply-now', '', options, {
+      await runOperation(kube, cluster, 'apply-now', '', options, {
         Done: 'the members are being restarted one at a time',
         NothingToApply:
           'nothing to apply: no change is pending, and the cluster has the newest image or sets its own',

@@ -21,7 +21,7 @@ const COMPLETE = {
   place: 's3://backups',
   manifest: 'shop/first/monday.json',
   shards: [{ name: '0001' }, { name: '0002' }],
-  ...says('Ready', 'True', 'Complete'),
+  ...statusWith('Ready', 'True', 'Complete'),
 };
 let kube: Kubernetes;
 
@@ -30,7 +30,9 @@ beforeEach(async () => {
   await kube.start();
   putShop({ aclName: 'app' });
   put(SNAPSHOTS, 'Snapshot', 'monday', { status: COMPLETE });
-  put(SNAPSHOTS, 'Snapshot', 'broken', { status: says('Ready', 'False', 'Failed', 'no room') });
+  put(SNAPSHOTS, 'Snapshot', 'broken', {
+    status: statusWith('Ready', 'False', 'Failed', 'no room'),
+  });
 });
 
 afterEach(async () => {
@@ -38,7 +40,7 @@ afterEach(async () => {
   await kube.stop();
 });
 
-function says(type: string, status: string, reason: string, message = '') {
+function statusWith(type: string, status: string, reason: string, message = '') {
   return { conditions: [{ type, status, reason, message }] };
 }
 
@@ -51,7 +53,7 @@ function putShop(spec: object, clusterId = 'first'): void {
 }
 
 /** Each poll of the object `new` returns the next status and advances the clock by two minutes. */
-function operatorWrites(collection: string, ...statuses: object[]): void {
+function operatorSetsStatus(collection: string, ...statuses: object[]): void {
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   kube.refuse = ({ path }) => {
@@ -77,8 +79,8 @@ function createdSpec(kind: 'Snapshot' | 'MemoryCluster'): unknown {
   return (body as KubeObject)['spec'];
 }
 
-function refusal(words: string, exitCode: number): object {
-  return { message: expect.stringContaining(words), exitCode };
+function refusal(text: string, exitCode: number): object {
+  return { message: expect.stringContaining(text), exitCode };
 }
 
 test.each([
@@ -87,8 +89,8 @@ test.each([
   ['backup shop --data here', localBackup],
   ['restore monday new --expiry shift', restore],
   ['restore folder monday.json new.yaml --expiry shift', localRestore],
-])('the operands and flags of "%s" select the Kubernetes or the local form', (line, verb) => {
-  expect(readCommandLine(line.split(' ')).wants).toBe(verb);
+])('the operands and flags of "%s" select the Kubernetes or the local form', (line, subcommand) => {
+  expect(readCommandLine(line.split(' ')).wants).toBe(subcommand);
 });
 
 test('the local form rejects the flags of the Kubernetes form', () => {
@@ -98,8 +100,11 @@ test('the local form rejects the flags of the Kubernetes form', () => {
 });
 
 test('backup creates a Snapshot and prints its progress and location', async () => {
-  const half = { progressPercentage: 50, ...says('Ready', 'False', 'Creating', 'being made') };
-  operatorWrites(SNAPSHOTS, half, COMPLETE);
+  const half = {
+    progressPercentage: 50,
+    ...statusWith('Ready', 'False', 'Creating', 'being made'),
+  };
+  operatorSetsStatus(SNAPSHOTS, half, COMPLETE);
   expect(await kube.run(backup, ['shop'], { name: 'new' })).toEqual({
     stderr: 'Snapshot new: being made (50%)\n',
     stdout: 'Snapshot new: 7 keys, 2.0 KiB in s3://backups: shop/first/monday.json\n',
@@ -114,21 +119,25 @@ test('--no-wait with -o json prints the Snapshot, named after the cluster and th
 });
 
 test('with --verify, a complete but damaged backup fails', async () => {
-  const { conditions } = says('Verified', 'False', 'NotWhole', 'a part is gone');
-  operatorWrites(SNAPSHOTS, COMPLETE, { conditions: [...COMPLETE.conditions, ...conditions] });
+  const { conditions } = statusWith('Verified', 'False', 'NotWhole', 'a part is gone');
+  operatorSetsStatus(SNAPSHOTS, COMPLETE, { conditions: [...COMPLETE.conditions, ...conditions] });
   const run = kube.run(backup, ['shop'], { name: 'new', verify: true });
   await expect(run).rejects.toMatchObject(refusal('verification failed: a part is gone', 1));
 });
 
 test.each([
-  ['backup failed: no room', says('Ready', 'False', 'Failed', 'no room'), {}],
-  ['no location; the backup starts once', says('Ready', 'False', 'NoPlace', 'no location'), {}],
+  ['backup failed: no room', statusWith('Ready', 'False', 'Failed', 'no room'), {}],
+  [
+    'no location; the backup starts once',
+    statusWith('Ready', 'False', 'NoPlace', 'no location'),
+    {},
+  ],
   ['not reconciled by the operator yet', {}, {}],
-  ['is not ready: slow', says('Ready', 'False', 'Creating', 'slow'), { timeout: '2m' }],
-])('backup stops waiting and reports "%s"', async (words, status, options) => {
-  operatorWrites(SNAPSHOTS, status);
+  ['is not ready: slow', statusWith('Ready', 'False', 'Creating', 'slow'), { timeout: '2m' }],
+])('backup stops waiting and reports "%s"', async (text, status, options) => {
+  operatorSetsStatus(SNAPSHOTS, status);
   const run = kube.run(backup, ['shop'], { name: 'new', ...options });
-  await expect(run).rejects.toMatchObject(refusal(words, 1));
+  await expect(run).rejects.toMatchObject(refusal(text, 1));
 });
 
 test('backup rejects an existing name, an invalid timeout, and a missing or suspended cluster', async () => {
@@ -155,8 +164,8 @@ test('restore copies the spec without the source-specific fields and waits until
     suspend: true,
   });
   const endpoint = { address: 'new.app', port: 6379 };
-  const serves = { endpoint, ...says('Ready', 'True', 'AllSlotsServed') };
-  operatorWrites(CLUSTERS, says('Stalled', 'True', 'Unschedulable', 'no node'), serves);
+  const serves = { endpoint, ...statusWith('Ready', 'True', 'AllSlotsServed') };
+  operatorSetsStatus(CLUSTERS, statusWith('Stalled', 'True', 'Unschedulable', 'no node'), serves);
   expect(await kube.run(restore, ['monday', 'new'], { shards: '3', replicas: '0' })).toEqual({
     stderr:
       'new uses the spec of shop, without snapshotName, storage.adoptClusterId, suspend, finalSnapshotName, tls.secretName\n' +
@@ -170,7 +179,7 @@ test('restore copies the spec without the source-specific fields and waits until
 });
 
 test('a restore that stays stalled fails with the message from the operator', async () => {
-  operatorWrites(CLUSTERS, says('Stalled', 'True', 'RestoreFailed', 'it does not fit'));
+  operatorSetsStatus(CLUSTERS, statusWith('Stalled', 'True', 'RestoreFailed', 'it does not fit'));
   const run = kube.run(restore, ['monday', 'new']);
   await expect(run).rejects.toMatchObject(refusal('is not ready: it does not fit', 1));
 });
@@ -210,9 +219,9 @@ test.each([
   ['broken new', {}, 'is not complete: the backup failed: no room', 1],
   ['monday New', {}, 'metadata.name', 2],
   ['monday new', { shards: '0' }, 'spec.numShards', 2],
-])('restore %s with %j creates nothing: %s', async (line, options, words, exitCode) => {
+])('restore %s with %j creates nothing: %s', async (line, options, text, exitCode) => {
   const run = kube.run(restore, line.split(' '), options);
-  await expect(run).rejects.toMatchObject(refusal(words, exitCode));
+  await expect(run).rejects.toMatchObject(refusal(text, exitCode));
   expect(writes()).toEqual([]);
 });
 
@@ -231,7 +240,7 @@ test.each([
   [['restore', 'monday', ''], ':0\n'],
   [['restore', 'monday', 'new', '--like', ''], 'shop\n:0\n'],
   [['restore', '--d'], '--dry-run\n--data\n:0\n'],
-])('after %j, completion suggests %j', async (words, said) => {
-  const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...words]);
-  expect((await kube.run({ ...completion, run }, [])).stdout).toBe(said);
+])('after %j, completion suggests %j', async (text, output) => {
+  const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...text]);
+  expect((await kube.run({ ...completion, run }, [])).stdout).toBe(output);
 });

@@ -1,13 +1,13 @@
 /** `holdfast backup CLUSTER`: creates a Snapshot of a cluster on Kubernetes. */
 import { API_VERSION } from '#api/kinds.ts';
 import { createNew, findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
-import { type Verb, VerbError } from '#cli/verb.ts';
-import { follow, readWaiting, WAIT_OPTIONS } from '#cli/waiting.ts';
+import { CommandError, type Subcommand } from '#cli/subcommand.ts';
+import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { backupProgress } from '#cli/words/progress.ts';
 import { fieldAt } from '#kube/object.ts';
 import { localBackup, readBackupName } from './local-backups.ts';
 
-export const backup: Verb = {
+export const backup: Subcommand = {
   group: 'backup',
   summary: 'Back up a cluster on Kubernetes or on this machine',
   synopsis: 'backup CLUSTER [--name NAME] [--verify] [--no-wait]',
@@ -26,14 +26,14 @@ export const backup: Verb = {
     verify: { type: 'boolean', help: 'Also read the backup back and wait until it is verified.' },
     ...WAIT_OPTIONS,
   },
-  local: { form: localBackup, leastOperands: 2 },
+  local: { form: localBackup, minOperands: 2 },
   async run(options, operands) {
     const clusterName = oneCluster('backup', operands);
     const name = readBackupName(options, `${clusterName}-`);
-    const waiting = readWaiting(options);
+    const waiting = readWaitOptions(options);
     await withKube(options, async (kube) => {
       if (fieldAt(await findCluster(kube, clusterName), 'spec', 'suspend') === true) {
-        throw new VerbError(
+        throw new CommandError(
           `${clusterName} is suspended, but a backup needs running members: set spec.suspend to false`,
         );
       }

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import { connect } from './connect.ts';
 
-const OURS = '/apis/holdfast.dev/v1alpha1/namespaces/app';
+const HOLDFAST_API = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 const PASSWORD = 'a "long" $password';
 let kube: Kubernetes;
 
@@ -49,10 +49,13 @@ function putUser(): void {
   const cluster = kube.putCluster();
   const spec = { ...(cluster['spec'] as object), aclName: 'staff' };
   kube.server.put(CLUSTERS, { ...cluster, spec });
-  kube.server.put(`${OURS}/acls`, object('ACL', 'staff', { userNames: ['default', 'app-user'] }));
+  kube.server.put(
+    `${HOLDFAST_API}/acls`,
+    object('ACL', 'staff', { userNames: ['default', 'app-user'] }),
+  );
   const passwords = [{ name: 'secret', key: 'password' }];
   const user = object('User', 'app-user', { authenticationMode: { type: 'password', passwords } });
-  kube.server.put(`${OURS}/users`, user);
+  kube.server.put(`${HOLDFAST_API}/users`, user);
   const data = { password: Buffer.from(PASSWORD).toString('base64') };
   const metadata = { name: 'secret', namespace: 'app' };
   kube.server.put('/api/v1/namespaces/app/secrets', {

@@ -6,21 +6,21 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { LABELS, PATHS } from '#api/names.ts';
 import { findCluster, type Kube, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
-import { mayAnswer, podsOf } from '#cli/members.ts';
+import { listMemberPods, mayRespond } from '#cli/members.ts';
 import {
+  CommandError,
   EXIT,
-  type GivenOptions,
+  type ParsedFlags,
   programName,
+  type Subcommand,
   UsageError,
-  type Verb,
-  VerbError,
-} from '#cli/verb.ts';
-import { pictureOfPod } from '#cli/words/pods.ts';
+} from '#cli/subcommand.ts';
+import { podView } from '#cli/words/pods.ts';
 import { type Login, redisCliArguments } from '#cli/words/redis-cli.ts';
 import { ApiError, isNotFound } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
-export const connect: Verb = {
+export const connect: Subcommand = {
   group: 'inspect',
   summary: 'Open an authenticated redis-cli session',
   synopsis: 'connect CLUSTER [--user NAME] [-- ARGUMENT…]',
@@ -40,7 +40,7 @@ export const connect: Verb = {
     },
   },
   async run(options, operands) {
-    const [name, ...words] = operands;
+    const [name, ...typed] = operands;
     if (name === undefined) throw new UsageError('connect requires a cluster name');
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
@@ -54,7 +54,7 @@ export const connect: Verb = {
         caFile: fieldAt(cluster, 'spec', 'tlsEnabled') === false ? '' : `${PATHS.clientTls}/ca.crt`,
         login,
       });
-      const all = [...args, ...words];
+      const all = [...args, ...typed];
       process.exitCode =
         login.password === null
           ? await exec(target, ['redis-cli', ...all])
@@ -70,7 +70,7 @@ interface Target {
 
 const CONTAINER = 'holdfast';
 
-function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: GivenOptions): string[] {
+function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: ParsedFlags): string[] {
   return [
     ...(kubeconfig === undefined ? [] : ['--kubeconfig', String(kubeconfig)]),
     ...(context === undefined ? [] : ['--context', String(context)]),
@@ -82,14 +82,14 @@ function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: GivenOptions
 /** Prefers a ready pod. An older primary with a full disk is not ready, but still lets clients delete keys. */
 async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const hidden: string[] = [];
-  const pods = await podsOf(kube, kube.namespace, cluster, hidden);
-  if (pods === null) throw new VerbError(hidden.join('; '), EXIT.unknown);
+  const pods = await listMemberPods(kube, kube.namespace, cluster, hidden);
+  if (pods === null) throw new CommandError(hidden.join('; '), EXIT.unknown);
   const data = [...pods.values()].filter(
     ({ metadata }) => metadata.labels?.[LABELS.component] === 'data',
   );
-  const found = data.find((pod) => pictureOfPod(pod).ready) ?? data.find(mayAnswer);
+  const found = data.find((pod) => podView(pod).ready) ?? data.find(mayRespond);
   if (found !== undefined) return found.metadata.name;
-  throw new VerbError(
+  throw new CommandError(
     `no member of ${cluster} is running; for details, run ${programName()} status ${cluster}`,
   );
 }
@@ -98,7 +98,7 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
 async function loginOf(
   { client, namespace }: Kube,
   cluster: KubeObject,
-  asked: GivenOptions[string],
+  asked: ParsedFlags[string],
 ): Promise<Login> {
   const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
   if (aclName === 'open-access') return { user: String(asked ?? ''), password: null, asks: false };
@@ -110,7 +110,7 @@ async function loginOf(
       const admitted = names.map(String).filter((one) => existing.includes(one));
       user = admitted.find((one) => one === 'default') ?? admitted[0] ?? '';
       if (user === '')
-        throw new VerbError(`ACL ${aclName} has no existing users: add a User to it`);
+        throw new CommandError(`ACL ${aclName} has no existing users: add a User to it`);
     }
     const object = await client.get('User', namespace, user);
     const [reference] = listAt(object, 'spec', 'authenticationMode', 'passwords');
@@ -141,7 +141,7 @@ function ended(child: ReturnType<typeof kubectl>): Promise<number> {
     child.on('error', (error: NodeJS.ErrnoException) => {
       const isMissing = error.code === 'ENOENT';
       reject(
-        isMissing ? new VerbError('connect requires kubectl on the PATH', EXIT.unknown) : error,
+        isMissing ? new CommandError('connect requires kubectl on the PATH', EXIT.unknown) : error,
       );
     });
     child.on('close', (code) => resolve(code ?? EXIT.failed));
@@ -161,8 +161,8 @@ async function exec(target: Target, command: readonly string[]): Promise<number>
   }
 }
 
-const GIVE = 'umask 077 && mkfifo "$0" && echo ready && cat > "$0"';
-const TAKE =
+const SEND_PASSWORD = 'umask 077 && mkfifo "$0" && echo ready && cat > "$0"';
+const RECEIVE_PASSWORD =
   'IFS= read -r REDISCLI_AUTH < "$0"; rm -f "$0"; export REDISCLI_AUTH; exec redis-cli "$@"';
 
 /**
@@ -175,16 +175,28 @@ async function execWithPassword(
   args: readonly string[],
 ): Promise<number> {
   const pipe = `${PATHS.temporary}/holdfast-${randomUUID()}`;
-  const give = ['-i', target.pod, '-c', CONTAINER, '--', 'timeout', '30', 'sh', '-c', GIVE, pipe];
-  const giver = kubectl(target, give, ['pipe', 'pipe', 'inherit']);
-  const gone = ended(giver);
+  const give = [
+    '-i',
+    target.pod,
+    '-c',
+    CONTAINER,
+    '--',
+    'timeout',
+    '30',
+    'sh',
+    '-c',
+    SEND_PASSWORD,
+    pipe,
+  ];
+  const sender = kubectl(target, give, ['pipe', 'pipe', 'inherit']);
+  const gone = ended(sender);
   const ready = new Promise<'ready'>((resolve) => {
-    giver.stdout?.once('data', () => resolve('ready'));
+    sender.stdout?.once('data', () => resolve('ready'));
   });
-  giver.stdin?.on('error', () => undefined);
-  giver.stdin?.end(`${password}\n`);
+  sender.stdin?.on('error', () => undefined);
+  sender.stdin?.end(`${password}\n`);
   if ((await Promise.race([ready, gone])) !== 'ready') return EXIT.unknown;
-  const code = await exec(target, ['sh', '-c', TAKE, pipe, ...args]);
-  giver.kill();
+  const code = await exec(target, ['sh', '-c', RECEIVE_PASSWORD, pipe, ...args]);
+  sender.kill();
   return code;
 }

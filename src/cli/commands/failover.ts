@@ -1,10 +1,10 @@
 /** `holdfast failover`: switches the primary of a shard to another member. */
-import { confirm, CONFIRM_OPTIONS, giveCommand } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
-import { UsageError, type Verb } from '#cli/verb.ts';
+import { confirm, CONFIRM_OPTIONS, runOperation } from '#cli/operation.ts';
+import { type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 
-export const failover: Verb = {
+export const failover: Subcommand = {
   group: 'operate',
   summary: 'Switch the primary of a shard to a replica',
   synopsis: 'failover CLUSTER SHARD|MEMBER [--yes] [--no-wait]',
@@ -42,7 +42,7 @@ export const failover: Verb = {
         options,
       );
       const done = { Done: `a replica has taken over from ${primary}` };
-      await giveCommand(kube, cluster, 'failover', target, options, done);
+      await runOperation(kube, cluster, 'failover', target, options, done);
     });
   },
 };

@@ -17,12 +17,12 @@ async function holdfast(...args: string[]): Promise<string> {
 
 function manifestOf(folder: string, name: string, spec: object): string {
   const path = join(folder, `${name}.json`);
-  const plain = { aclName: 'open-access', tlsEnabled: false, numReplicasPerShard: 0 };
+  const defaults = { aclName: 'open-access', tlsEnabled: false, numReplicasPerShard: 0 };
   const object = {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'MemoryCluster',
     metadata: { name },
-    spec: { ...plain, ...spec },
+    spec: { ...defaults, ...spec },
   };
   writeFileSync(path, JSON.stringify(object));
   return path;
@@ -31,7 +31,7 @@ function manifestOf(folder: string, name: string, spec: object): string {
 test('a running cluster is backed up, listed, exported and restored from a terminal', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-backup-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const [data, place] = [join(folder, 'data'), join(folder, 'backups')];
+  const [data, location] = [join(folder, 'data'), join(folder, 'backups')];
   const [definition] = defineClusters(loadManifests([manifestOf(folder, 'shop', {})]));
   const shop = new LocalCluster({ definition, directory: data, basePort: 0 });
   await shop.start();
@@ -40,27 +40,27 @@ test('a running cluster is backed up, listed, exported and restored from a termi
   await client.set('k', 'v');
   client.disconnect();
 
-  const made = await holdfast('backup', 'shop', place, '--data', data, '--name', 'monday');
+  const made = await holdfast('backup', 'shop', location, '--data', data, '--name', 'monday');
   await shop.stop();
   expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}1 keys {2}\d+ B\n$/);
-  expect(await holdfast('backups', place)).toBe(made);
+  expect(await holdfast('backups', location)).toBe(made);
   const [object] = made.split(' ');
-  const { parts } = JSON.parse(readFileSync(join(place, object), 'utf8')) as Manifest;
-  expect(readFileSync(join(place, parts[0].object), 'latin1')).not.toContain('+@all');
+  const { parts } = JSON.parse(readFileSync(join(location, object), 'utf8')) as Manifest;
+  expect(readFileSync(join(location, parts[0].object), 'latin1')).not.toContain('+@all');
   const rdb = object.replace('.json', '.rdb');
-  expect(await holdfast('export', place, object)).toMatch(`${rdb}: `);
+  expect(await holdfast('export', location, object)).toMatch(`${rdb}: `);
   for (const [from, name, expiry] of [
     [object, 'again', 'shift'],
     [rdb, 'moved', 'keep'],
   ]) {
     const manifest = manifestOf(folder, name, { numShards: 2 });
     const where = ['--data', data, '--expiry', expiry];
-    const said = await holdfast('restore', place, from, manifest, ...where, '--once');
-    expect(said).toContain(`${name}: shard 0002 is formed`);
+    const output = await holdfast('restore', location, from, manifest, ...where, '--once');
+    expect(output).toContain(`${name}: shard 0002 is formed`);
   }
   const over = holdfast(
     'restore',
-    place,
+    location,
     rdb,
     join(folder, 'again.json'),
     '--data',
@@ -72,7 +72,7 @@ test('a running cluster is backed up, listed, exported and restored from a termi
   });
   const none = holdfast(
     'restore',
-    place,
+    location,
     'none.json',
     manifestOf(folder, 'none', {}),
     '--data',
@@ -100,8 +100,8 @@ test('a Snapshot in a manifest is created once, in the folder that represents it
 `,
   );
   const run = async (): Promise<string | undefined> => {
-    const said = await holdfast('local', cluster, snapshot, '--data', data, '--once');
-    return /shop: snapshot monday: (.*)/.exec(said)?.[1];
+    const output = await holdfast('local', cluster, snapshot, '--data', data, '--once');
+    return /shop: snapshot monday: (.*)/.exec(output)?.[1];
   };
   const made = await run();
   expect(made).toMatch(/^shop\/[-0-9a-f]{36}\/monday\.json {2}\S+Z {2}0 keys/);

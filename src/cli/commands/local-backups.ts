@@ -2,16 +2,16 @@
 import { resolve } from 'node:path';
 import { parsePlace } from '#backup/catalog/location.ts';
 import type { Access, Expiry, Report, Task } from '#backup/catalog/task.ts';
-import { backupLine } from '#cli/terminal.ts';
 import {
   type CommandForm,
   type Flag,
   type Flags,
-  type GivenOptions,
+  type ParsedFlags,
+  type Subcommand,
   UsageError,
-  type Verb,
-} from '#cli/verb.ts';
-import { size } from '#cli/words/amounts.ts';
+} from '#cli/subcommand.ts';
+import { backupLine } from '#cli/terminal.ts';
+import { size } from '#cli/words/units.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
@@ -19,7 +19,7 @@ import { sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { DATA_FLAG, readBasePort, RUN_OPTIONS, runClusters } from './local.ts';
 
-const PLACE_OPTIONS = {
+const LOCATION_OPTIONS = {
   endpoint: {
     type: 'string',
     value: 'URL',
@@ -70,10 +70,10 @@ export const localBackup: CommandForm = {
       fallback: 'the current time',
     },
     data: DATA_FLAG,
-    ...PLACE_OPTIONS,
+    ...LOCATION_OPTIONS,
   },
   async run(options, operands) {
-    const [cluster, place] = needed(operands, ['CLUSTER', 'LOCATION']);
+    const [cluster, location] = requireOperands(operands, ['CLUSTER', 'LOCATION']);
     const { data = '.data' } = options;
     const name = readBackupName(options);
     const files = clusterFiles(String(data), cluster);
@@ -82,13 +82,16 @@ export const localBackup: CommandForm = {
       throw new BackupError(
         `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
       );
-    const task = { ...accessOf(place, options), ...source } as const;
-    const made = await send({ ...task, task: 'backup', backup: name, source: 'manual' }, 'backup');
+    const task = { ...accessOf(location, options), ...source } as const;
+    const made = await runTask(
+      { ...task, task: 'backup', backup: name, source: 'manual' },
+      'backup',
+    );
     console.log(backupLine(made));
   },
 };
 
-export const backups: Verb = {
+export const backups: Subcommand = {
   group: 'backup',
   summary: 'List the backups in a folder or bucket',
   synopsis: 'backups LOCATION',
@@ -97,20 +100,20 @@ export const backups: Verb = {
     LOCATION_HELP,
   ],
   examples: ['backups /tmp/backups', 'backups s3://backups/production --region eu-west-1'],
-  options: PLACE_OPTIONS,
+  options: LOCATION_OPTIONS,
   async run(options, operands) {
-    const [place] = needed(operands, ['LOCATION']);
-    const { backups: found, unreadable } = await send(
-      { ...accessOf(place, options), task: 'list' },
+    const [location] = requireOperands(operands, ['LOCATION']);
+    const { backups: found, unreadable } = await runTask(
+      { ...accessOf(location, options), task: 'list' },
       'list',
     );
     for (const one of found) console.log(backupLine(one));
     for (const why of unreadable) console.log(why);
-    if (found.length + unreadable.length === 0) console.log(`no backups found in ${place}`);
+    if (found.length + unreadable.length === 0) console.log(`no backups found in ${location}`);
   },
 };
 
-export const exportRdb: Verb = {
+export const exportRdb: Subcommand = {
   group: 'backup',
   summary: 'Convert a backup to an RDB file',
   synopsis: 'export LOCATION BACKUP [--rdb-version N]',
@@ -126,17 +129,17 @@ export const exportRdb: Verb = {
       help: 'The RDB version: 10 for Redis 7.0, 11 for Redis 7.2 and Valkey 8, or 12 for Redis 7.4. Only 12 keeps the expiration times of hash fields.',
       fallback: '11',
     },
-    ...PLACE_OPTIONS,
+    ...LOCATION_OPTIONS,
   },
   async run(options, operands) {
-    const [place, manifest] = needed(operands, ['LOCATION', 'BACKUP']);
+    const [location, manifest] = requireOperands(operands, ['LOCATION', 'BACKUP']);
     const given = options['rdb-version'] ?? '11';
     const version = ([10, 11, 12] as const).find((known) => String(known) === given);
     if (version === undefined) {
       throw new UsageError(`--rdb-version ${String(given)} must be 10, 11 or 12`);
     }
-    const task = { ...accessOf(place, options), task: 'export', manifest, version } as const;
-    const { object, sizeBytes, leftOut } = await send(task, 'exported');
+    const task = { ...accessOf(location, options), task: 'export', manifest, version } as const;
+    const { object, sizeBytes, leftOut } = await runTask(task, 'exported');
     console.log(`${object}: ${size(sizeBytes)}`);
     for (const what of leftOut) console.log(`omitted: ${what}`);
   },
@@ -150,9 +153,13 @@ export const localRestore: CommandForm = {
     LOCATION_HELP,
   ],
   examples: ['restore /tmp/backups dump.rdb examples/quickstart.yaml'],
-  options: { ...RUN_OPTIONS, expiry: EXPIRY_FLAG, ...PLACE_OPTIONS },
+  options: { ...RUN_OPTIONS, expiry: EXPIRY_FLAG, ...LOCATION_OPTIONS },
   async run(options, operands) {
-    const [place, manifest, ...files] = needed(operands, ['LOCATION', 'BACKUP', 'MANIFEST']);
+    const [location, manifest, ...files] = requireOperands(operands, [
+      'LOCATION',
+      'BACKUP',
+      'MANIFEST',
+    ]);
     const expiry = readExpiry(options);
     const definitions = defineClusters(loadManifests(files));
     if (definitions.length !== 1)
@@ -166,8 +173,8 @@ export const localRestore: CommandForm = {
       );
     }
     const { clusterMode } = definition.spec;
-    const access = accessOf(place, options);
-    const room = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
+    const access = accessOf(location, options);
+    const capacity = { clusterMode, maxmemoryBytes: keyMemoryBytes(definition) };
     await runClusters(definitions, {
       directory,
       basePort: readBasePort(options),
@@ -175,15 +182,22 @@ export const localRestore: CommandForm = {
       testCommands: false,
       bringContent: async (cluster) => {
         const time = { expiry, nowMs: Date.now() };
-        const task = { ...access, ...room, ...time, task: 'restore', manifest, cluster } as const;
-        const { leftOut } = await send(task, 'restored');
+        const task = {
+          ...access,
+          ...capacity,
+          ...time,
+          task: 'restore',
+          manifest,
+          cluster,
+        } as const;
+        const { leftOut } = await runTask(task, 'restored');
         for (const what of leftOut) console.log(`omitted: ${what}`);
       },
     });
   },
 };
 
-export function readExpiry({ expiry = 'keep' }: GivenOptions): Expiry {
+export function readExpiry({ expiry = 'keep' }: ParsedFlags): Expiry {
   if (expiry === 'keep' || expiry === 'shift') return expiry;
   throw new UsageError(`--expiry ${String(expiry)} must be keep or shift`);
 }
@@ -191,7 +205,7 @@ export function readExpiry({ expiry = 'keep' }: GivenOptions): Expiry {
 const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
 /** Returns `--name`, or by default `prefix` followed by the current time. */
-export function readBackupName({ name }: GivenOptions, prefix = ''): string {
+export function readBackupName({ name }: ParsedFlags, prefix = ''): string {
   if (name === undefined) return `${prefix}${timeName(new Date())}`;
   if (NAME.test(String(name))) return String(name);
   throw new UsageError(
@@ -200,17 +214,17 @@ export function readBackupName({ name }: GivenOptions, prefix = ''): string {
 }
 
 /** Returns the operands, or throws a {@link UsageError} that names the first missing one. */
-function needed(operands: readonly string[], names: readonly string[]): readonly string[] {
+function requireOperands(operands: readonly string[], names: readonly string[]): readonly string[] {
   const missing = names.at(operands.length);
   if (missing !== undefined) throw new UsageError(`missing argument ${missing}`);
   return operands;
 }
 
-function accessOf(place: string, options: GivenOptions): Access {
+function accessOf(location: string, options: ParsedFlags): Access {
   const { endpoint = '', region = 'us-east-1', 'key-file': keyFile = '' } = options;
-  const store = parsePlace(place, { endpoint: String(endpoint), region: String(region) });
+  const store = parsePlace(location, { endpoint: String(endpoint), region: String(region) });
   if (store === null)
-    throw new UsageError(`${place} is not a valid bucket URL: use s3://BUCKET/PREFIX`);
+    throw new UsageError(`${location} is not a valid bucket URL: use s3://BUCKET/PREFIX`);
   return {
     store: store.kind === 'folder' ? { ...store, path: resolve(store.path) } : store,
     encryptionKeyFile: String(keyFile),
@@ -218,7 +232,7 @@ function accessOf(place: string, options: GivenOptions): Access {
 }
 
 /** Runs a backup task in this process. Rejects with the task's error message if it fails. */
-async function send<T extends Report['type']>(
+async function runTask<T extends Report['type']>(
   task: Task,
   type: T,
 ): Promise<Extract<Report, { type: T }>> {

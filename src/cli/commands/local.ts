@@ -2,6 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { redisCli } from '#cli/redis-cli.ts';
 import {
+  type Flag,
+  type Flags,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from '#cli/subcommand.ts';
+import {
   backupLine,
   eventLine,
   memberLines,
@@ -10,7 +17,6 @@ import {
   sentinelLine,
   untilInterrupted,
 } from '#cli/terminal.ts';
-import { type Flag, type Flags, type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
@@ -38,7 +44,7 @@ export const RUN_OPTIONS = {
   },
 } as const satisfies Flags;
 
-export const local: Verb = {
+export const local: Subcommand = {
   group: 'local',
   summary: 'Run the clusters in Kubernetes manifests as local processes',
   synopsis: 'local MANIFEST… [--data DIR] [--base-port N] [--once]',
@@ -94,12 +100,12 @@ export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent'> {
   readonly watched?: readonly string[];
 }
 
-const MOST_SHARDS = 100;
+const MAX_SHARDS = 100;
 /** The polling interval for manifests. A file must stay unchanged for this long before it is applied. */
 const WATCH_MS = 500;
 
 function manifestsOf(
-  { shards: given, plain = false, 'test-commands': testCommands }: GivenOptions,
+  { shards: given, plain = false, 'test-commands': testCommands }: ParsedFlags,
   files: readonly string[],
 ): Manifests {
   if (files.length > 0) {
@@ -113,8 +119,8 @@ function manifestsOf(
   if (plain === true && given !== undefined)
     throw new UsageError('--plain cannot be used with --shards: standalone mode has one shard');
   const numShards = given === undefined ? 1 : Number(given);
-  if (!Number.isInteger(numShards) || numShards < 1 || numShards > MOST_SHARDS) {
-    throw new UsageError(`--shards ${String(given)} must be 1 to ${MOST_SHARDS}`);
+  if (!Number.isInteger(numShards) || numShards < 1 || numShards > MAX_SHARDS) {
+    throw new UsageError(`--shards ${String(given)} must be 1 to ${MAX_SHARDS}`);
   }
   const clusterMode = plain !== true;
   const object = {
@@ -133,7 +139,7 @@ function manifestsOf(
 }
 
 /** Returns null if `--base-port` is not set. */
-export function readBasePort({ 'base-port': given }: GivenOptions): number | null {
+export function readBasePort({ 'base-port': given }: ParsedFlags): number | null {
   if (given === undefined) return null;
   const port = Number(given);
   if (!Number.isInteger(port) || port < 1024 || port > HIGHEST_PORT) {
@@ -226,13 +232,13 @@ function makeCluster(
     onEvent: (event) => {
       const line = eventLine(event);
       if (line !== null) console.log(`${definition.name}: ${line}`);
-      if (event.type === 'settled') void tellMembers(cluster);
+      if (event.type === 'settled') void printMembers(cluster);
     },
   });
   return cluster;
 }
 
-async function tellMembers(cluster: LocalCluster): Promise<void> {
+async function printMembers(cluster: LocalCluster): Promise<void> {
   for (const line of await memberLines(cluster)) console.log(`  ${line}`);
 }
 
@@ -249,7 +255,7 @@ async function startCluster(
   for (const oddity of definition.oddities) console.log(`${definition.name}: ${oddity}`);
   await cluster.start();
   console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
-  await tellMembers(cluster);
+  await printMembers(cluster);
   const sentinel = sentinelLine(cluster);
   if (sentinel !== null) console.log(`  ${sentinel}`);
   console.log(`  ${portsLine(cluster)}`);

@@ -1,26 +1,32 @@
 /** `holdfast logs`: prints the logs of a cluster's members, merged by time. */
+import { TERMINAL_STYLES } from '#cli/colors.ts';
 import {
+  describeKubeError,
   findCluster,
-  ifAllowed,
   type Kube,
   KUBE_OPTIONS,
+  tryRead,
   wantsJson,
   withKube,
-  wordsOf,
 } from '#cli/kube.ts';
-import { podsOf } from '#cli/members.ts';
-import { TERMINAL } from '#cli/paint.ts';
+import { listMemberPods } from '#cli/members.ts';
 import { printableLog } from '#cli/printable-log.ts';
+import {
+  CommandError,
+  EXIT,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from '#cli/subcommand.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
-import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
-import { logLine, type LogLine, logText, merged } from '#cli/words/log.ts';
+import { type LogLine, logLine, logText, merged } from '#cli/words/log.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 
 const DEFAULT_LINES = 100;
 
-export const logs: Verb = {
+export const logs: Subcommand = {
   group: 'inspect',
   summary: 'Print the logs of all members, merged by time',
   synopsis: 'logs CLUSTER [MEMBER…] [--tail N] [--follow]',
@@ -49,7 +55,7 @@ export const logs: Verb = {
     const asJson = wantsJson(options);
     const write = (received: LogLine): void => {
       const line = printableLog(received);
-      process.stdout.write(`${asJson ? line.raw : logText(line, TERMINAL)}\n`);
+      process.stdout.write(`${asJson ? line.raw : logText(line, TERMINAL_STYLES)}\n`);
     };
     await withKube(options, async (kube) => {
       await findCluster(kube, name);
@@ -60,7 +66,7 @@ export const logs: Verb = {
   },
 };
 
-function linesOf({ tail }: GivenOptions): number {
+function linesOf({ tail }: ParsedFlags): number {
   const lines = tail === undefined ? DEFAULT_LINES : Number(tail);
   if (Number.isInteger(lines) && lines >= 0) return lines;
   throw new UsageError(`--tail ${String(tail)} must be a non-negative integer`);
@@ -70,8 +76,8 @@ type Pods = ReadonlyMap<string, KubeObject>;
 
 async function chosenPods(kube: Kube, cluster: string, members: readonly string[]): Promise<Pods> {
   const hidden: string[] = [];
-  const pods = await podsOf(kube, kube.namespace, cluster, hidden);
-  if (pods === null) throw new VerbError(hidden.join('; '), EXIT.unknown);
+  const pods = await listMemberPods(kube, kube.namespace, cluster, hidden);
+  if (pods === null) throw new CommandError(hidden.join('; '), EXIT.unknown);
   const unknown = members.find((member) => !pods.has(member));
   if (unknown !== undefined) {
     throw new UsageError(
@@ -87,7 +93,7 @@ async function past(kube: Kube, pods: Pods, lines: number): Promise<readonly Log
   const hidden: string[] = [];
   const found = await Promise.all(
     [...pods].map(async ([member, { metadata }]) => {
-      const text = await ifAllowed(member, hidden, () =>
+      const text = await tryRead(member, hidden, () =>
         kube.client.log(kube.namespace, metadata.name, lines),
       );
       return linesIn(text ?? '', member);
@@ -110,7 +116,7 @@ function linesIn(text: string, member: string): readonly LogLine[] {
 const SORTED_WITHIN_MS = 300;
 const RETRY_MS = 2000;
 /** The longest possible timer. An idle member may log nothing, so silence is not an error. */
-const FOR_EVER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 async function follow(
   kube: Kube,
@@ -128,7 +134,7 @@ async function follow(
   }, SORTED_WITHIN_MS);
   const listen = async (member: string, pod: string): Promise<void> => {
     let last = '';
-    let said = '';
+    let lastError = '';
     let from: Record<string, string> = { tailLines: String(lines) };
     while (!abort.signal.aborted) {
       const known = last;
@@ -136,7 +142,7 @@ async function follow(
         await kube.client.stream({
           path: pathOf('Pod', kube.namespace, pod, 'log'),
           query: { follow: 'true', ...from },
-          silenceMs: FOR_EVER_MS,
+          silenceMs: MAX_TIMER_MS,
           signal: abort.signal,
           onLine: (text) => {
             const line = logLine(text, member, last);
@@ -148,9 +154,9 @@ async function follow(
         });
       } catch (error) {
         if (abort.signal.aborted) return;
-        const words = `${member}: ${wordsOf(error, 'the API server') ?? errorMessage(error)}\n`;
-        if (words !== said) process.stderr.write(words);
-        said = words;
+        const text = `${member}: ${describeKubeError(error, 'the API server') ?? errorMessage(error)}\n`;
+        if (text !== lastError) process.stderr.write(text);
+        lastError = text;
       }
       // The pod may be restarting. Its new container starts with an empty log.
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

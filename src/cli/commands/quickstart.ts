@@ -9,14 +9,14 @@ import { styleText } from 'node:util';
 import type { Cluster, Redis } from 'ioredis';
 import { PACKAGE_ROOT } from '#cli/package-root.ts';
 import { redisCli } from '#cli/redis-cli.ts';
+import { type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { memberLines, seconds, untilInterrupted } from '#cli/terminal.ts';
-import { UsageError, type Verb } from '#cli/verb.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { choosePorts, LOOPBACK, PortError } from '#local/ports.ts';
 
-export const quickstart: Verb = {
+export const quickstart: Subcommand = {
   group: 'local',
   summary: 'Start a demo cluster and show that it survives a crash',
   synopsis: 'quickstart [--plain] [--once]',
@@ -36,7 +36,7 @@ export const quickstart: Verb = {
       throw new UsageError(
         'quickstart accepts no arguments: to run a manifest, use "holdfast local"',
       );
-    await tour(plain === true ? 'plain.yaml' : 'quickstart.yaml', once === true);
+    await runDemo(plain === true ? 'plain.yaml' : 'quickstart.yaml', once === true);
   },
 };
 
@@ -49,7 +49,7 @@ const bold = (text: string): string => styleText('bold', text);
 const green = (text: string): string => styleText('green', text);
 const red = (text: string): string => styleText('red', text);
 
-function say(text = ''): void {
+function print(text = ''): void {
   console.log(text === '' ? '' : `  ${text}`);
 }
 
@@ -72,27 +72,29 @@ async function makeCluster(directory: string, manifest: string): Promise<LocalCl
 
 async function start(cluster: LocalCluster, manifest: string): Promise<void> {
   const startedAtMs = performance.now();
-  say(`Starting ${bold(`examples/${manifest}`)}: a primary, a replica and a log member, with TLS.`);
+  print(
+    `Starting ${bold(`examples/${manifest}`)}: a primary, a replica and a log member, with TLS.`,
+  );
   await cluster.start();
-  say(`${green('Ready')} after ${seconds(performance.now() - startedAtMs)}.`);
-  say();
-  for (const line of await memberLines(cluster)) say(`  ${line}`);
+  print(`${green('Ready')} after ${seconds(performance.now() - startedAtMs)}.`);
+  print();
+  for (const line of await memberLines(cluster)) print(`  ${line}`);
 }
 
 function explainConnecting(cluster: LocalCluster): void {
   const [{ port }] = cluster.endpoints;
-  say();
-  say(bold('Connect with redis-cli'));
-  say(`  ${redisCli(cluster)}`);
-  say();
-  say(bold('or from a program'));
+  print();
+  print(bold('Connect with redis-cli'));
+  print(`  ${redisCli(cluster)}`);
+  print();
+  print(bold('or from a program'));
   const [kind, made] = cluster.clusterMode
     ? ['Cluster', `[{ host: '127.0.0.1', port: ${port} }], { redisOptions: { tls: { ca } } }`]
     : ['Redis', `{ host: '127.0.0.1', port: ${port}, tls: { ca } }`];
-  say(`  import { ${kind} } from 'ioredis';`);
-  say(`  const ca = readFileSync(${JSON.stringify(cluster.caFile)});`);
-  say(`  new ${kind}(${made});`);
-  say();
+  print(`  import { ${kind} } from 'ioredis';`);
+  print(`  const ca = readFileSync(${JSON.stringify(cluster.caFile)});`);
+  print(`  new ${kind}(${made});`);
+  print();
 }
 
 async function connect(cluster: LocalCluster): Promise<Cluster | Redis> {
@@ -152,34 +154,36 @@ async function demonstrate(cluster: LocalCluster): Promise<void> {
   try {
     const greeting = `written at ${new Date().toISOString()}`;
     await client.set('greeting', greeting);
-    say(`SET greeting ${JSON.stringify(greeting)}   ${green('OK')}: on disk in 2 of 3 log copies`);
-    say(`GET greeting   ${JSON.stringify(await client.get('greeting'))}`);
+    print(
+      `SET greeting ${JSON.stringify(greeting)}   ${green('OK')}: on disk in 2 of 3 log copies`,
+    );
+    print(`GET greeting   ${JSON.stringify(await client.get('greeting'))}`);
     const primary = await cluster.primaryOf(SHARD);
     if (primary === null) throw new Error('the shard has no primary');
     cluster.kill(primary, 'SIGKILL');
     const killedAtMs = performance.now();
-    say(red(`kill -9 ${primary}`) + `, the primary`);
+    print(red(`kill -9 ${primary}`) + `, the primary`);
     const refusedMs = (await firstWrite(client)) - killedAtMs;
     const successor = await cluster.primaryOf(SHARD);
     const found = await client.get('greeting');
     if (found !== greeting) throw new Error(`the key was lost: GET returned ${String(found)}`);
-    say(`GET greeting   ${JSON.stringify(found)}   ${green('still there')}`);
-    say(
+    print(`GET greeting   ${JSON.stringify(found)}   ${green('still there')}`);
+    print(
       `Writes were unavailable for ${bold(seconds(refusedMs))}; ${successor ?? '?'} is the new primary.`,
     );
     await cluster.ready();
-    say(`${primary} was restarted and has caught up.`);
+    print(`${primary} was restarted and has caught up.`);
   } finally {
     client.disconnect();
   }
 }
 
-async function tour(manifest: string, once: boolean): Promise<void> {
+async function runDemo(manifest: string, once: boolean): Promise<void> {
   const interrupted = untilInterrupted();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-quickstart-'));
   const cluster = await makeCluster(directory, manifest);
   try {
-    say();
+    print();
     const show = (async () => {
       await start(cluster, manifest);
       explainConnecting(cluster);
@@ -191,13 +195,13 @@ async function tour(manifest: string, once: boolean): Promise<void> {
       return;
     }
     if (once) return;
-    say();
-    say(`The cluster keeps running until you press ${bold('Ctrl-C')}.`);
+    print();
+    print(`The cluster keeps running until you press ${bold('Ctrl-C')}.`);
     await interrupted;
   } finally {
-    say();
+    print();
     await cluster.stop();
     rmSync(directory, { recursive: true, force: true });
-    say('Stopped the cluster and deleted its data.');
+    print('Stopped the cluster and deleted its data.');
   }
 }

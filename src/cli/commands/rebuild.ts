@@ -1,10 +1,10 @@
 /** `holdfast rebuild`: replaces a member's volume with an empty one, which is filled from the rest of its shard. */
-import { chooseMembers, confirm, CONFIRM_OPTIONS, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
-import { UsageError, type Verb } from '#cli/verb.ts';
+import { chooseMembers, confirm, CONFIRM_OPTIONS, runMemberOperation } from '#cli/operation.ts';
+import { type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 
-export const rebuild: Verb = {
+export const rebuild: Subcommand = {
   group: 'operate',
   summary: 'Replace the volume of a member and resynchronize its data',
   synopsis: 'rebuild CLUSTER MEMBER [--yes] [--no-wait]',
@@ -27,13 +27,13 @@ export const rebuild: Verb = {
         return data.length === 1 && stringAt(data[0], 'name') === member;
       });
       const pause = isAlone ? ' Its shard will be unavailable until it is back.' : '';
-      const fate =
+      const claimOutcome =
         stringAt(cluster, 'spec', 'storage', 'reclaimPolicy') === 'Delete' ? 'deleted' : 'kept';
       await confirm(
-        `${member} will get an empty volume, and its old claim will be ${fate}.${pause}`,
+        `${member} will get an empty volume, and its old claim will be ${claimOutcome}.${pause}`,
         options,
       );
-      if (!(await giveOrder(kube, cluster, 'rebuild', member, options))) return;
+      if (!(await runMemberOperation(kube, cluster, 'rebuild', member, options))) return;
       if (asJson) writeJson({ rebuilt: member });
       else process.stdout.write(`${member} is back with a new volume and has caught up\n`);
     });

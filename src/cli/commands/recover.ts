@@ -1,9 +1,9 @@
 /** `holdfast recover`: forces a local shard that permanently lost its majority to continue with one member. */
-import { UsageError, type Verb } from '#cli/verb.ts';
+import { type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { orderRecovery } from '#local/recovery.ts';
 import { DATA_FLAG } from './local.ts';
 
-export const recover: Verb = {
+export const recover: Subcommand = {
   group: 'local',
   summary: 'Force a shard that lost its majority to continue',
   synopsis: 'recover CLUSTER SHARD/MEMBER:ENTRY [--data DIR]',
@@ -13,10 +13,10 @@ export const recover: Verb = {
   ],
   examples: ['recover shop 0001/shop-0001-001:1234'],
   options: { data: DATA_FLAG },
-  run({ data = '.data' }, [cluster, order]) {
-    if (order === undefined)
+  run({ data = '.data' }, [cluster, survivor]) {
+    if (survivor === undefined)
       throw new UsageError('recover requires CLUSTER and SHARD/MEMBER:ENTRY');
-    if (!orderRecovery(String(data), cluster, order)) {
+    if (!orderRecovery(String(data), cluster, survivor)) {
       throw new UsageError(
         `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
       );

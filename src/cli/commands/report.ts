@@ -4,27 +4,27 @@ import { gzipSync } from 'node:zlib';
 import { connectionSecretName, LABELS } from '#api/names.ts';
 import {
   findCluster,
-  ifAllowed,
   type Kube,
   KUBE_OPTIONS,
   oneCluster,
+  tryRead,
   wantsJson,
   withKube,
   writeJson,
 } from '#cli/kube.ts';
-import { metricsText, podsOf } from '#cli/members.ts';
-import type { Verb } from '#cli/verb.ts';
-import { size } from '#cli/words/amounts.ts';
+import { listMemberPods, metricsText } from '#cli/members.ts';
+import type { Subcommand } from '#cli/subcommand.ts';
 import { concerns } from '#cli/words/events.ts';
-import { PLAIN } from '#cli/words/paint.ts';
 import { Redactor } from '#cli/words/redact.ts';
+import { NO_STYLES } from '#cli/words/styles.ts';
 import { archive, type ArchivedFile } from '#cli/words/tar.ts';
 import { treeOf } from '#cli/words/tree.ts';
+import { size } from '#cli/words/units.ts';
 import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { look } from './status.ts';
+import { inspectCluster } from './status.ts';
 
-export const report: Verb = {
+export const report: Subcommand = {
   group: 'inspect',
   summary: 'Write a support archive with secrets redacted',
   synopsis: 'report CLUSTER [--file FILE]',
@@ -62,7 +62,7 @@ export const report: Verb = {
 };
 
 /** The kinds that are selected by the cluster label. */
-const LABELLED: readonly KindName[] = [
+const LABELED_KINDS: readonly KindName[] = [
   'StatefulSet',
   'Pod',
   'PersistentVolumeClaim',
@@ -72,7 +72,7 @@ const LABELLED: readonly KindName[] = [
   'NetworkPolicy',
   'Job',
 ];
-const OURS: readonly KindName[] = ['User', 'ACL', 'Snapshot'];
+const HOLDFAST_KINDS: readonly KindName[] = ['User', 'ACL', 'Snapshot'];
 const LOG_LINES = 5000;
 
 async function collect(
@@ -83,7 +83,7 @@ async function collect(
   const { client, namespace } = kube;
   const { name } = cluster.metadata;
   const list = async (kind: KindName, labelSelector = ''): Promise<readonly KubeObject[]> =>
-    (await ifAllowed(kind, hidden, () => client.list(kind, namespace, { labelSelector })))?.items ??
+    (await tryRead(kind, hidden, () => client.list(kind, namespace, { labelSelector })))?.items ??
     [];
   const secrets = await list('Secret');
   const redactor = new Redactor(secrets.flatMap((secret) => valuesOf(secret, name)));
@@ -97,12 +97,12 @@ async function collect(
       add(`objects/${object.kind}/${object.metadata.name}.json`, `${text}\n`);
     }
   };
-  const picture = await look(kube, cluster);
-  const tree = treeOf(picture, { paint: PLAIN, nowMs: Date.now(), withNamespace: true });
+  const view = await inspectCluster(kube, cluster);
+  const tree = treeOf(view, { styles: NO_STYLES, nowMs: Date.now(), withNamespace: true });
   add('status.txt', `${tree.join('\n')}\n`);
   addObjects([cluster]);
-  for (const kind of OURS) addObjects(await list(kind));
-  for (const kind of LABELLED) addObjects(await list(kind, `${LABELS.cluster}=${name}`));
+  for (const kind of HOLDFAST_KINDS) addObjects(await list(kind));
+  for (const kind of LABELED_KINDS) addObjects(await list(kind, `${LABELS.cluster}=${name}`));
   addObjects(secrets.filter((secret) => secret.metadata.labels?.[LABELS.cluster] === name));
   const events = (await list('Event')).filter((event) => concerns(event, name));
   add(
@@ -113,12 +113,12 @@ async function collect(
       2,
     )}\n`,
   );
-  for (const [member, pod] of (await podsOf(kube, namespace, name, hidden)) ?? []) {
-    const log = await ifAllowed(`log of ${member}`, hidden, () =>
+  for (const [member, pod] of (await listMemberPods(kube, namespace, name, hidden)) ?? []) {
+    const log = await tryRead(`log of ${member}`, hidden, () =>
       client.log(namespace, pod.metadata.name, LOG_LINES),
     );
     if (log !== null) add(`logs/${member}.log`, log);
-    const metrics = await ifAllowed(`metrics of ${member}`, hidden, () =>
+    const metrics = await tryRead(`metrics of ${member}`, hidden, () =>
       metricsText(kube, pod.metadata),
     );
     if (metrics !== null) add(`metrics/${member}.txt`, metrics);

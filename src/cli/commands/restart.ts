@@ -1,9 +1,9 @@
 /** `holdfast restart`: restarts members one at a time while the cluster keeps serving clients. */
-import { chooseMembers, confirm, CONFIRM_OPTIONS, giveOrder } from '#cli/command.ts';
 import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
-import { UsageError, type Verb } from '#cli/verb.ts';
+import { chooseMembers, confirm, CONFIRM_OPTIONS, runMemberOperation } from '#cli/operation.ts';
+import { type Subcommand, UsageError } from '#cli/subcommand.ts';
 
-export const restart: Verb = {
+export const restart: Subcommand = {
   group: 'operate',
   summary: 'Restart members one at a time',
   synopsis: 'restart CLUSTER [MEMBER…] [--yes] [--no-wait]',
@@ -24,13 +24,20 @@ export const restart: Verb = {
         options,
       );
       const back = new Set<string>();
-      const isDone = await giveOrder(kube, cluster, 'restart', asked.join(','), options, (left) => {
-        for (const member of new Set(chosen).difference(new Set([...left, ...back]))) {
-          back.add(member);
-          if (!asJson)
-            process.stdout.write(`${member} is back (${back.size} of ${chosen.length})\n`);
-        }
-      });
+      const isDone = await runMemberOperation(
+        kube,
+        cluster,
+        'restart',
+        asked.join(','),
+        options,
+        (left) => {
+          for (const member of new Set(chosen).difference(new Set([...left, ...back]))) {
+            back.add(member);
+            if (!asJson)
+              process.stdout.write(`${member} is back (${back.size} of ${chosen.length})\n`);
+          }
+        },
+      );
       if (isDone && asJson) writeJson({ restarted: [...back] });
     });
   },

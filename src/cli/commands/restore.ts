@@ -8,26 +8,32 @@ import { API_VERSION } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import {
-  clustersIn,
   createNew,
   findCluster,
-  ifAllowed,
   type Kube,
   KUBE_OPTIONS,
+  listClusters,
   nameTaken,
+  tryRead,
   withKube,
   writeJson,
 } from '#cli/kube.ts';
-import { EXIT, type GivenOptions, UsageError, type Verb, VerbError } from '#cli/verb.ts';
-import { follow, readWaiting, WAIT_OPTIONS } from '#cli/waiting.ts';
+import {
+  CommandError,
+  EXIT,
+  type ParsedFlags,
+  type Subcommand,
+  UsageError,
+} from '#cli/subcommand.ts';
+import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
 import { inheritance } from '#cli/words/inheritance.ts';
 import { restoreProgress, whyNotRestorable } from '#cli/words/progress.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { EXPIRY_FLAG, localRestore, readExpiry } from './local-backups.ts';
 
-const MOST_NAMED = 10;
+const MAX_SUGGESTIONS = 10;
 
-export const restore: Verb = {
+export const restore: Subcommand = {
   group: 'backup',
   summary: 'Create a new cluster from a backup or an RDB file',
   synopsis: 'restore SNAPSHOT NAME [--like CLUSTER] [--acl NAME]',
@@ -66,17 +72,17 @@ export const restore: Verb = {
     'dry-run': { type: 'boolean', help: 'Print the manifest and create nothing.' },
     ...WAIT_OPTIONS,
   },
-  local: { form: localRestore, leastOperands: 3 },
+  local: { form: localRestore, minOperands: 3 },
   async run(options, [snapshotName, name]) {
     if (name === undefined || `${snapshotName}${name}`.includes('/')) {
       throw new UsageError(
         'restore requires SNAPSHOT and NAME on Kubernetes, or LOCATION, BACKUP and MANIFEST in local mode',
       );
     }
-    const waiting = readWaiting(options);
+    const waiting = readWaitOptions(options);
     const asked = askedSpec(snapshotName, options);
     await withKube(options, async (kube) => {
-      const clusters = await clustersIn(kube, kube.namespace);
+      const clusters = await listClusters(kube, kube.namespace);
       const snapshot = await findSnapshot(kube, snapshotName);
       // This also applies to a dry run: applying its manifest would modify the existing cluster.
       const taken = clusters.find(({ metadata }) => metadata.name === name);
@@ -89,7 +95,7 @@ export const restore: Verb = {
         spec: { ...spec, ...asked },
       };
       const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
-      if (!parsed.ok) throw new VerbError(describeErrors(parsed.errors), EXIT.usage);
+      if (!parsed.ok) throw new CommandError(describeErrors(parsed.errors), EXIT.usage);
       await refuseOldClaims(kube, name);
       process.stderr.write(`${name} uses ${note}\n`);
       if (options['dry-run'] !== true) {
@@ -102,7 +108,7 @@ export const restore: Verb = {
   },
 };
 
-function askedSpec(snapshotName: string, options: GivenOptions): object {
+function askedSpec(snapshotName: string, options: ParsedFlags): object {
   const count = (option: string): number => {
     const given = String(options[option]);
     if (!/^\d+$/.test(given))
@@ -128,17 +134,17 @@ async function findSnapshot({ client, namespace }: Kube, name: string): Promise<
     const newest = items
       .filter((one) => whyNotRestorable(one) === null)
       .toSorted((one, other) => timeOf(other).localeCompare(timeOf(one)))
-      .slice(0, MOST_NAMED)
+      .slice(0, MAX_SUGGESTIONS)
       .map(({ metadata }) => metadata.name);
     const hint =
       newest.length > 0
         ? `newest Snapshots: ${newest.join(', ')}`
         : 'the namespace has no complete Snapshots';
     const message = `Snapshot ${name} not found in namespace ${namespace}; ${hint}`;
-    throw new VerbError(message, EXIT.unknown);
+    throw new CommandError(message, EXIT.unknown);
   }
   const why = whyNotRestorable(found);
-  if (why !== null) throw new VerbError(`Snapshot ${name} ${why}`);
+  if (why !== null) throw new CommandError(`Snapshot ${name} ${why}`);
   return found;
 }
 
@@ -147,7 +153,7 @@ async function baseSpec(
   kube: Kube,
   snapshot: KubeObject,
   clusters: readonly KubeObject[],
-  { like, acl }: GivenOptions,
+  { like, acl }: ParsedFlags,
 ): Promise<{ readonly spec: object; readonly note: string }> {
   // Match by ID, because a newer cluster with the same name may admit different users.
   const [origin, clusterId] = stringAt(snapshot, 'status', 'manifest').split('/');
@@ -165,7 +171,7 @@ async function baseSpec(
     const successor = hasSuccessor
       ? ' (the current cluster with that name is a different one)'
       : '';
-    throw new VerbError(
+    throw new CommandError(
       `the source cluster ${origin} no longer exists${successor}, and a backup contains no users. ` +
         'Use --like CLUSTER to copy the spec of another cluster, or --acl NAME to set the ACL (open-access admits every client).',
       EXIT.usage,
@@ -180,11 +186,11 @@ async function baseSpec(
 /** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
 async function refuseOldClaims({ client, namespace }: Kube, name: string): Promise<void> {
   const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
-  const claims = await ifAllowed('claims', [], () =>
+  const claims = await tryRead('claims', [], () =>
     client.list('PersistentVolumeClaim', namespace, { labelSelector }),
   );
   if (claims === null || claims.items.length === 0) return;
-  throw new VerbError(
+  throw new CommandError(
     `volumes of a previous cluster ${name} still exist and may hold newer data than the backup: choose another name. ` +
       `To list them: kubectl get pvc -n ${namespace} -l ${LABELS.cluster}=${name}`,
   );

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { CommandError } from '#cli/subcommand.ts';
 import { EVENTS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
-import { VerbError } from '#cli/verb.ts';
 import { status } from './status.ts';
 
 let kube: Kubernetes;
@@ -18,9 +18,9 @@ const metrics = (role: string, used: number, more = ''): string =>
   `# HELP holdfast_role x\nholdfast_role{memorycluster="shop",role="${role}"} 1\n` +
   `holdfast_memory_used_bytes{member="x"} ${used}\nholdfast_maxmemory_bytes{member="x"} 1048576\n${more}`;
 
-async function failure(promise: Promise<unknown>): Promise<VerbError> {
+async function failure(promise: Promise<unknown>): Promise<CommandError> {
   const error = await promise.then(() => null).catch((thrown: unknown) => thrown);
-  if (!(error instanceof VerbError)) throw new Error(`unexpected result: ${String(error)}`);
+  if (!(error instanceof CommandError)) throw new Error(`unexpected result: ${String(error)}`);
   return error;
 }
 
@@ -128,13 +128,15 @@ test('an unreachable member is not shown as up to date', async () => {
 
 test('a nearly full disk is reported while it still accepts writes', async () => {
   kube.putCluster();
-  const withRoom = async (bytes: number): Promise<string> => {
+  const withFreeBytes = async (bytes: number): Promise<string> => {
     const disk = `holdfast_log_disk_size_bytes 1000\nholdfast_log_room_bytes ${bytes}\n`;
     kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, disk));
     return (await kube.run(status, ['shop'])).stdout;
   };
-  expect(await withRoom(99)).toContain('10% of the disk is free for writes on shop-0001-001\n');
-  expect(await withRoom(100)).not.toContain('DiskNearlyFull');
+  expect(await withFreeBytes(99)).toContain(
+    '10% of the disk is free for writes on shop-0001-001\n',
+  );
+  expect(await withFreeBytes(100)).not.toContain('DiskNearlyFull');
 });
 
 test('a failing pod is reported even if the operator has not noticed it', async () => {

@@ -1,25 +1,25 @@
 /** `holdfast status`: prints the health of clusters, with their shards, members and problems. */
+import { TERMINAL_STYLES } from '#cli/colors.ts';
 import {
-  clustersIn,
   findCluster,
-  ifAllowed,
   type Kube,
   KUBE_OPTIONS,
+  listClusters,
+  tryRead,
   wantsJson,
   withKube,
   writeJson,
 } from '#cli/kube.ts';
-import { figuresOfMembers, podsOf } from '#cli/members.ts';
-import { TERMINAL } from '#cli/paint.ts';
+import { listMemberPods, scrapeMembers } from '#cli/members.ts';
+import { EXIT, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
-import { EXIT, type GivenOptions, UsageError, type Verb } from '#cli/verb.ts';
-import { type ClusterPicture, pictureOf } from '#cli/words/cluster.ts';
+import { clusterView, type ClusterView } from '#cli/words/cluster.ts';
 import { latestEvents } from '#cli/words/events.ts';
-import { pictureOfPod } from '#cli/words/pods.ts';
+import { podView } from '#cli/words/pods.ts';
 import { treeOf } from '#cli/words/tree.ts';
 import type { KubeObject } from '#kube/object.ts';
 
-export const status: Verb = {
+export const status: Subcommand = {
   group: 'inspect',
   summary: 'Show health, shards, members, problems and suggested fixes',
   synopsis: 'status [CLUSTER] [--all-namespaces] [--watch]',
@@ -46,7 +46,7 @@ export const status: Verb = {
     if (asJson && options['watch'] === true)
       throw new UsageError('--watch cannot be used with --output json');
     await withKube(options, async (kube) => {
-      const all = () => picturesOf(kube, name, options);
+      const all = () => inspectAll(kube, name, options);
       if (options['watch'] === true) return watch(all, options);
       const clusters = await all();
       if (asJson) writeJson(name === undefined ? { items: clusters } : clusters[0]);
@@ -57,45 +57,45 @@ export const status: Verb = {
   },
 };
 
-function nothing({ namespace }: Kube, options: GivenOptions): string {
+function nothing({ namespace }: Kube, options: ParsedFlags): string {
   return options['all-namespaces'] === true
     ? 'no MemoryClusters found'
     : `no MemoryClusters found in namespace ${namespace}`;
 }
 
-function textOf(clusters: readonly ClusterPicture[], options: GivenOptions): string {
+function textOf(clusters: readonly ClusterView[], options: ParsedFlags): string {
   const withNamespace = options['all-namespaces'] === true;
   const shown = clusters.map((cluster) =>
-    treeOf(cluster, { paint: TERMINAL, nowMs: Date.now(), withNamespace }).join('\n'),
+    treeOf(cluster, { styles: TERMINAL_STYLES, nowMs: Date.now(), withNamespace }).join('\n'),
   );
   return `${shown.join('\n\n')}\n`;
 }
 
-async function picturesOf(
+async function inspectAll(
   kube: Kube,
   name: string | undefined,
-  options: GivenOptions,
-): Promise<ClusterPicture[]> {
+  options: ParsedFlags,
+): Promise<ClusterView[]> {
   const namespace = options['all-namespaces'] === true ? '' : kube.namespace;
   const objects =
-    name === undefined ? await clustersIn(kube, namespace) : [await findCluster(kube, name)];
-  const pictures: ClusterPicture[] = [];
-  for (const object of objects) pictures.push(await look(kube, object));
-  return pictures;
+    name === undefined ? await listClusters(kube, namespace) : [await findCluster(kube, name)];
+  const views: ClusterView[] = [];
+  for (const object of objects) views.push(await inspectCluster(kube, object));
+  return views;
 }
 
 /** Reads the pods, events and metrics of a cluster. Data that cannot be read is listed in the view's `hidden`. */
-export async function look(kube: Kube, object: KubeObject): Promise<ClusterPicture> {
+export async function inspectCluster(kube: Kube, object: KubeObject): Promise<ClusterView> {
   const { name, namespace = kube.namespace } = object.metadata;
   const hidden: string[] = [];
   const [pods, events] = await Promise.all([
-    podsOf(kube, namespace, name, hidden),
-    ifAllowed('events', hidden, () => kube.client.list('Event', namespace)),
+    listMemberPods(kube, namespace, name, hidden),
+    tryRead('events', hidden, () => kube.client.list('Event', namespace)),
   ]);
-  return pictureOf({
+  return clusterView({
     object,
-    pods: pods && new Map([...pods].map(([member, pod]) => [member, pictureOfPod(pod)])),
-    figures: await figuresOfMembers(kube, pods ?? new Map(), hidden),
+    pods: pods && new Map([...pods].map(([member, pod]) => [member, podView(pod)])),
+    metrics: await scrapeMembers(kube, pods ?? new Map(), hidden),
     events: latestEvents(events?.items ?? [], name, Date.now()),
     hidden,
   });
@@ -103,7 +103,7 @@ export async function look(kube: Kube, object: KubeObject): Promise<ClusterPictu
 
 const PAUSE_MS = 2000;
 
-async function watch(all: () => Promise<ClusterPicture[]>, options: GivenOptions): Promise<void> {
+async function watch(all: () => Promise<ClusterView[]>, options: ParsedFlags): Promise<void> {
   const interrupted = untilInterrupted();
   let before = '';
   for (;;) {

@@ -1,4 +1,5 @@
 /** `holdfast top`: prints the load of each shard of a cluster. */
+import { TERMINAL_STYLES } from '#cli/colors.ts';
 import {
   findCluster,
   KUBE_OPTIONS,
@@ -7,15 +8,14 @@ import {
   withKube,
   writeJson,
 } from '#cli/kube.ts';
-import { figuresOfMembers, podsOf } from '#cli/members.ts';
-import { TERMINAL } from '#cli/paint.ts';
-import { EXIT, type Verb, VerbError } from '#cli/verb.ts';
+import { listMemberPods, scrapeMembers } from '#cli/members.ts';
+import { CommandError, EXIT, type Subcommand } from '#cli/subcommand.ts';
 import { loadLines, loadOf } from '#cli/words/load.ts';
 
 /** The time between the two scrapes. It is long enough for a stable command rate. */
-const BETWEEN_MS = 1000;
+const SCRAPE_INTERVAL_MS = 1000;
 
-export const top: Verb = {
+export const top: Subcommand = {
   group: 'inspect',
   summary: 'Show the load and memory use of each shard',
   synopsis: 'top CLUSTER',
@@ -30,17 +30,20 @@ export const top: Verb = {
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       const hidden: string[] = [];
-      const pods = await podsOf(kube, kube.namespace, name, hidden);
-      const before = await figuresOfMembers(kube, pods ?? new Map(), hidden);
+      const pods = await listMemberPods(kube, kube.namespace, name, hidden);
+      const before = await scrapeMembers(kube, pods ?? new Map(), hidden);
       const fromMs = performance.now();
       if (before.size === 0) {
-        throw new VerbError(hidden.join('\n') || `no member of ${name} is running`, EXIT.unknown);
+        throw new CommandError(
+          hidden.join('\n') || `no member of ${name} is running`,
+          EXIT.unknown,
+        );
       }
-      await new Promise((resolve) => setTimeout(resolve, BETWEEN_MS));
-      const after = await figuresOfMembers(kube, pods ?? new Map(), hidden);
+      await new Promise((resolve) => setTimeout(resolve, SCRAPE_INTERVAL_MS));
+      const after = await scrapeMembers(kube, pods ?? new Map(), hidden);
       const load = loadOf(cluster, before, after, (performance.now() - fromMs) / 1000);
       if (asJson) writeJson({ shards: load, hidden });
-      else process.stdout.write(`${[...loadLines(load, TERMINAL), ...hidden].join('\n')}\n`);
+      else process.stdout.write(`${[...loadLines(load, TERMINAL_STYLES), ...hidden].join('\n')}\n`);
     });
   },
 };

@@ -1,4 +1,5 @@
 /** `holdfast users`: prints the users of a cluster, their permissions and whether their passwords are applied. */
+import { TERMINAL_STYLES } from '#cli/colors.ts';
 import {
   findCluster,
   type Kube,
@@ -8,13 +9,12 @@ import {
   withKube,
   writeJson,
 } from '#cli/kube.ts';
-import { TERMINAL } from '#cli/paint.ts';
-import { EXIT, type Verb } from '#cli/verb.ts';
+import { EXIT, type Subcommand } from '#cli/subcommand.ts';
 import { accessLines, accessOf } from '#cli/words/access.ts';
 import { isNotFound } from '#kube/errors.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 
-export const users: Verb = {
+export const users: Subcommand = {
   group: 'inspect',
   summary: 'List users and their permissions',
   synopsis: 'users CLUSTER',
@@ -37,7 +37,7 @@ export const users: Verb = {
         users: isOpen ? [] : (await kube.client.list('User', kube.namespace)).items,
       });
       if (asJson) writeJson(access);
-      else process.stdout.write(`${accessLines(name, access, TERMINAL).join('\n')}\n`);
+      else process.stdout.write(`${accessLines(name, access, TERMINAL_STYLES).join('\n')}\n`);
       if (!access.inForce) process.exitCode = EXIT.failed;
     });
   },

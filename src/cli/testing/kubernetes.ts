@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { invariant } from '#base/invariant.ts';
-import type { GivenOptions, Verb } from '#cli/verb.ts';
+import type { ParsedFlags, Subcommand } from '#cli/subcommand.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer, type SeenRequest } from '#kube/testing/fake-api-server.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -20,7 +20,7 @@ export const CLUSTERS = '/apis/holdfast.dev/v1alpha1/namespaces/app/memorycluste
 export const PODS = '/api/v1/namespaces/app/pods';
 export const EVENTS = '/apis/events.k8s.io/v1/namespaces/app/events';
 
-export interface Said {
+export interface CommandOutput {
   readonly stdout: string;
   readonly stderr: string;
   readonly exitCode: number;
@@ -92,7 +92,11 @@ export class Kubernetes {
   }
 
   /** Runs a subcommand in this process and captures its output and exit code. */
-  async run(verb: Verb, operands: readonly string[], options: GivenOptions = {}): Promise<Said> {
+  async run(
+    subcommand: Subcommand,
+    operands: readonly string[],
+    options: ParsedFlags = {},
+  ): Promise<CommandOutput> {
     const stdout: string[] = [];
     const stderr: string[] = [];
     const into = (texts: string[]) => (text: string | Uint8Array) => texts.push(String(text)) > 0;
@@ -103,7 +107,7 @@ export class Kubernetes {
     const before = process.exitCode;
     process.exitCode = 0;
     try {
-      await verb.run({ kubeconfig: this.kubeconfig, namespace: 'app', ...options }, operands);
+      await subcommand.run({ kubeconfig: this.kubeconfig, namespace: 'app', ...options }, operands);
       return {
         stdout: stdout.join(''),
         stderr: stderr.join(''),

@@ -1,8 +1,8 @@
 /** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
 import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
-import { columns, type Paint } from './paint.ts';
+import { columns, type Styles } from './styles.ts';
 
-export interface AccessFacts {
+export interface AccessObjects {
   readonly cluster: KubeObject;
   readonly aclName: string;
   /** Null if the ACL does not exist or the cluster uses `open-access`. */
@@ -30,7 +30,7 @@ export interface Access {
   readonly notes: readonly string[];
 }
 
-export function accessOf({ cluster, aclName, acl, users }: AccessFacts): Access {
+export function accessOf({ cluster, aclName, acl, users }: AccessObjects): Access {
   if (aclName === 'open-access') {
     const from = stringAt(cluster, 'status', 'reachableFrom');
     const notes = [`every client has full access without a password; reachable from ${from}`];
@@ -85,9 +85,9 @@ function accessOfUser(user: KubeObject): UserAccess {
   };
 }
 
-export function accessLines(cluster: string, access: Access, paint: Paint): string[] {
+export function accessLines(cluster: string, access: Access, styles: Styles): string[] {
   const { acl, users, inForce, notes } = access;
-  const head = inForce ? paint.good('is applied') : paint.bad('is not fully applied');
+  const head = inForce ? styles.good('is applied') : styles.bad('is not fully applied');
   const rows = users.map(({ name, may, passwords, ready, message }) => [
     name,
     ready ? 'ready' : may === 'off' && name === 'default' ? 'off' : 'not ready',
@@ -96,5 +96,5 @@ export function accessLines(cluster: string, access: Access, paint: Paint): stri
   ]);
   const table =
     rows.length === 0 ? [] : columns([['USER', 'STATE', 'PASSWORDS', 'ACCESS'], ...rows]);
-  return [`${paint.strong(cluster)} ACL ${acl} ${head}`, ...table, ...notes];
+  return [`${styles.strong(cluster)} ACL ${acl} ${head}`, ...table, ...notes];
 }

@@ -7,8 +7,8 @@ import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
-import type { MemberFigures } from './metrics.ts';
-import type { PodPicture } from './pods.ts';
+import type { MemberMetrics } from './metrics.ts';
+import type { PodView } from './pods.ts';
 
 /** The parts of a MemoryCluster that the view uses. Any status field may be missing. */
 export interface ClusterObject {
@@ -21,7 +21,7 @@ export interface ClusterObject {
   readonly status?: Partial<MemoryClusterStatus>;
 }
 
-export interface EventPicture {
+export interface EventView {
   /** RFC 3339. */
   readonly time: string;
   readonly type: string;
@@ -30,13 +30,13 @@ export interface EventPicture {
   readonly message: string;
 }
 
-export interface Seen {
+export interface ObservedCluster {
   readonly object: ClusterObject;
   /** The pods by member name, or null if they could not be read. */
-  readonly pods: ReadonlyMap<string, PodPicture> | null;
-  readonly figures: ReadonlyMap<string, MemberFigures>;
+  readonly pods: ReadonlyMap<string, PodView> | null;
+  readonly metrics: ReadonlyMap<string, MemberMetrics>;
   /** Newest first. */
-  readonly events: readonly EventPicture[];
+  readonly events: readonly EventView[];
   /** The data that could not be read, each with the reason. */
   readonly hidden: readonly string[];
 }
@@ -49,7 +49,7 @@ export interface Finding {
   readonly remedy: string;
 }
 
-export interface MemberPicture {
+export interface MemberView {
   readonly name: string;
   readonly role: string;
   readonly zone: string;
@@ -63,14 +63,14 @@ export interface MemberPicture {
   readonly trouble: string;
 }
 
-export interface ShardPicture {
+export interface ShardView {
   readonly name: string;
   readonly state: string;
   readonly slots: readonly string[];
-  readonly members: readonly MemberPicture[];
+  readonly members: readonly MemberView[];
 }
 
-export interface ClusterPicture {
+export interface ClusterView {
   readonly namespace: string;
   readonly name: string;
   readonly healthy: boolean;
@@ -87,8 +87,8 @@ export interface ClusterPicture {
   readonly underWay: readonly string[];
   /** Warnings that do not make the cluster unhealthy. */
   readonly advice: readonly Finding[];
-  readonly shards: readonly ShardPicture[];
-  readonly events: readonly EventPicture[];
+  readonly shards: readonly ShardView[];
+  readonly events: readonly EventView[];
   readonly hidden: readonly string[];
 }
 
@@ -105,43 +105,46 @@ const PROBLEMS = [
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread'];
 /** Reasons that are transient or expected, and therefore not problems. */
-const CALM_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
+const TRANSIENT_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
 
 /** A disk is nearly full if less than this fraction is free. */
-const TIGHT_SHARE = 0.1;
+const NEARLY_FULL_FRACTION = 0.1;
 const DISK_FULL = 'its disk is full: increase storage.size or delete keys';
 
-const WAITS: Readonly<Record<string, string>> = {
+const WAIT_DESCRIPTIONS: Readonly<Record<string, string>> = {
   MaintenanceWindow: 'the maintenance window',
   MembersHealthy: 'all members to be healthy',
   OtherClusters: 'other clusters to get the new image first',
   NamesKnown: 'all clients to learn the new member names',
 };
 
-export function pictureOf(seen: Seen): ClusterPicture {
-  const { object, events, hidden } = seen;
+export function clusterView(observed: ObservedCluster): ClusterView {
+  const { object, events, hidden } = observed;
   const { metadata, status = {} } = object;
   const { conditions = [] } = status;
   const isSuspended = conditions.some(({ reason }) => reason === 'Suspended');
-  const shown = isSuspended ? { ...seen, pods: null } : seen;
-  const shards = (status.shards ?? []).map((shard) => pictureOfShard(shard, shown));
+  const shown = isSuspended ? { ...observed, pods: null } : observed;
+  const shards = (status.shards ?? []).map((shard) => shardView(shard, shown));
   const members = shards.flatMap((shard) => shard.members);
-  const problems = [...withoutGuesses(problemsOf(conditions), members), ...slowDisks(seen)];
-  const troubled = members
+  const problems = [
+    ...withoutSymptomRemedies(problemsOf(conditions), members),
+    ...slowDisks(observed),
+  ];
+  const unhealthy = members
     .filter(({ trouble }) => trouble !== '')
     .map(({ name, trouble }) => `${name}: ${trouble}`);
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
-    healthy: conditions.length > 0 && problems.length === 0 && troubled.length === 0,
-    summary: summaryOf(object, conditions, problems, troubled),
+    healthy: conditions.length > 0 && problems.length === 0 && unhealthy.length === 0,
+    summary: summaryOf(object, conditions, problems, unhealthy),
     phase: status.phase ?? '',
     endpoint: addressOf(status.endpoint),
     primaryEndpoint: addressOf(status.primaryEndpoint),
     connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
-    advice: [...tightDisks(seen), ...adviceOf(conditions)],
+    advice: [...nearlyFullDisks(observed), ...adviceOf(conditions)],
     shards,
     events,
     hidden,
@@ -164,8 +167,8 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   const found = PROBLEMS.flatMap((type) =>
     conditions.filter(
       (one) =>
-        (isBroken(one, type) && !CALM_REASONS.has(one.reason)) ||
-        (one.type === type && (type === 'Ready' || type === 'QuorumHealthy') && isDoubtful(one)),
+        (isBroken(one, type) && !TRANSIENT_REASONS.has(one.reason)) ||
+        (one.type === type && (type === 'Ready' || type === 'QuorumHealthy') && isAtRisk(one)),
     ),
   );
   found.push(...conditions.filter(isDiskFull));
@@ -184,19 +187,19 @@ function isStalled({ condition }: Finding): boolean {
 }
 
 /** If the root cause is known, drops the remedies of its symptoms that advise waiting or checking the network. */
-function withoutGuesses(
+function withoutSymptomRemedies(
   problems: readonly Finding[],
-  members: readonly MemberPicture[],
+  members: readonly MemberView[],
 ): readonly Finding[] {
   const stalled = problems.some(isStalled);
   const silent = members.filter(({ state }) => state === 'unreachable');
   const podsExplain = silent.length > 0 && silent.every(({ trouble }) => trouble !== '');
   return problems.map((finding) => {
-    const isGuess =
+    const isSymptom =
       finding.reason === 'Unreachable'
         ? stalled || podsExplain
         : stalled && !isStalled(finding) && finding.remedy.startsWith('Wait');
-    return isGuess ? { ...finding, remedy: '' } : finding;
+    return isSymptom ? { ...finding, remedy: '' } : finding;
   });
 }
 
@@ -205,9 +208,9 @@ const WARNINGS = ['CPULimited', 'ProtectionIncomplete'];
 
 function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   // An unschedulable pod may request too much memory by mistake. Do not advise a volume to match: it cannot shrink.
-  const findsNoNode = conditions.some(({ reason }) => reason === 'Unschedulable');
+  const isUnschedulable = conditions.some(({ reason }) => reason === 'Unschedulable');
   const holds = (one: ConditionValue): boolean =>
-    !isDiskFull(one) && !(findsNoNode && one.reason === 'TooSmall');
+    !isDiskFull(one) && !(isUnschedulable && one.reason === 'TooSmall');
   return [
     ...ADVICE.flatMap((type) => conditions.filter((one) => isBroken(one, type) && holds(one))),
     ...conditions.filter(({ type, status }) => WARNINGS.includes(type) && status === 'True'),
@@ -215,36 +218,36 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
 }
 
 /** Reports disks that still accept writes but are nearly full. */
-function tightDisks({ figures }: Seen): readonly Finding[] {
-  const tight = [...figures].filter(
-    ([, { roomShare }]) => roomShare > 0 && roomShare < TIGHT_SHARE,
+function nearlyFullDisks({ metrics }: ObservedCluster): readonly Finding[] {
+  const nearlyFull = [...metrics].filter(
+    ([, { freeDiskFraction }]) => freeDiskFraction > 0 && freeDiskFraction < NEARLY_FULL_FRACTION,
   );
-  if (tight.length === 0) return [];
-  const names = tight.map(([name]) => name).sort();
-  const message = `less than ${TIGHT_SHARE * 100}% of the disk is free for writes on ${names.join(', ')}`;
+  if (nearlyFull.length === 0) return [];
+  const names = nearlyFull.map(([name]) => name).sort();
+  const message = `less than ${NEARLY_FULL_FRACTION * 100}% of the disk is free for writes on ${names.join(', ')}`;
   const remedy =
     'Increase storage.size before writes are rejected, or check what else is stored on the volume.';
   return [{ condition: 'Disks', reason: 'DiskNearlyFull', message, remedy }];
 }
 
 /** Reports slow disks. No condition covers them, because the operator does not act on disk latency. */
-function slowDisks({ object, figures }: Seen): readonly Finding[] {
+function slowDisks({ object, metrics }: ObservedCluster): readonly Finding[] {
   const { name: cluster, namespace = 'default' } = object.metadata;
   return (object.status?.shards ?? []).flatMap(({ name: shard, members }): Finding[] => {
     const slow = members.flatMap(({ name }) => {
-      const seconds = figures.get(name)?.usualSyncSeconds ?? 0;
+      const seconds = metrics.get(name)?.usualSyncSeconds ?? 0;
       return seconds < SLOW_SYNC_SECONDS ? [] : [{ name, ms: Math.round(seconds * 1000) }];
     });
     if (slow.length === 0) return [];
     const named = slow.map(({ name, ms }) => `${name} (${ms} ms per sync)`).join(', ');
-    const relief =
-      slow.some(({ name }) => figures.get(name)?.role === 'primary') &&
+    const switchoverAdvice =
+      slow.some(({ name }) => metrics.get(name)?.role === 'primary') &&
       members.some(({ role }) => role === 'replica')
         ? `Under heavy load, clients wait for the primary's disk: switch to a replica (kubectl holdfast failover -n ${namespace} ${cluster} ${shard}). `
         : '';
     const remedy =
       slow.length * 2 < members.length
-        ? relief +
+        ? switchoverAdvice +
           'Check what else uses that disk or its node, and whether the volume has reached its IOPS or throughput limit. ' +
           `To replace the volume: kubectl holdfast rebuild -n ${namespace} ${cluster} ${slow[0].name}`
         : 'Every write waits for one of these disks. Give the volumes more IOPS or throughput, or spread the writes ' +
@@ -255,7 +258,7 @@ function slowDisks({ object, figures }: Seen): readonly Finding[] {
   });
 }
 
-function isDoubtful({ status, reason }: ConditionValue): boolean {
+function isAtRisk({ status, reason }: ConditionValue): boolean {
   return status === 'Unknown' || reason === 'VoterMissing';
 }
 
@@ -270,7 +273,7 @@ function summaryOf(
   { metadata, status }: ClusterObject,
   conditions: readonly ConditionValue[],
   problems: readonly Finding[],
-  troubled: readonly string[],
+  unhealthy: readonly string[],
 ): string {
   if (metadata.deletionTimestamp !== undefined) return 'is being deleted';
   if (conditions.length === 0) {
@@ -279,7 +282,7 @@ function summaryOf(
   const ready = conditions.find(({ type }) => type === 'Ready');
   const [first, second] = problems;
   if (first === undefined) {
-    if (troubled.length > 0) return `is available, but a member is unhealthy: ${troubled[0]}`;
+    if (unhealthy.length > 0) return `is available, but a member is unhealthy: ${unhealthy[0]}`;
     return status?.phase === 'updating' ? 'is healthy and being updated' : 'is healthy';
   }
   const cause = second !== undefined && isStalled(second) ? second.message : '';
@@ -300,7 +303,7 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
     )
     .map(({ message }) => message);
   for (const condition of conditions) {
-    if (condition.status === 'False' && CALM_REASONS.has(condition.reason)) {
+    if (condition.status === 'False' && TRANSIENT_REASONS.has(condition.reason)) {
       lines.push(condition.message);
     }
   }
@@ -317,7 +320,7 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
   if (waitingFor !== undefined) {
     const window = waitingFor === 'MaintenanceWindow' && status.effective?.maintenanceWindow;
     const when = window ? ` (${window} UTC)` : '';
-    lines.push(`waiting for ${WAITS[waitingFor] ?? waitingFor}${when}`);
+    lines.push(`waiting for ${WAIT_DESCRIPTIONS[waitingFor] ?? waitingFor}${when}`);
   }
   if (notBefore !== undefined) {
     const { name, namespace = 'default' } = metadata;
@@ -331,8 +334,8 @@ function underWay({ metadata, status = {} }: ClusterObject, conditions: readonly
   return [...new Set(lines)];
 }
 
-function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPicture {
-  const lags = shard.members.map(({ name }) => figures.get(name)?.lag ?? {});
+function shardView(shard: ShardStatus, { pods, metrics }: ObservedCluster): ShardView {
+  const lags = shard.members.map(({ name }) => metrics.get(name)?.lag ?? {});
   const lag: Readonly<Record<string, number>> = Object.assign({}, ...lags) as Record<
     string,
     number
@@ -341,8 +344,8 @@ function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPictu
     name: shard.name,
     state: shard.state,
     slots: shard.slots,
-    members: shard.members.map((member): MemberPicture => {
-      const found = figures.get(member.name);
+    members: shard.members.map((member): MemberView => {
+      const found = metrics.get(member.name);
       const isData = member.kind === 'data';
       const limit = found?.maxmemoryBytes ?? 0;
       const pod = pods?.get(member.name);
@@ -359,7 +362,7 @@ function pictureOfShard(shard: ShardStatus, { pods, figures }: Seen): ShardPictu
         // The pod status does not report a full disk.
         trouble: missing
           ? 'it has no pod'
-          : found?.roomShare === 0
+          : found?.freeDiskFraction === 0
             ? DISK_FULL
             : (pod?.trouble ?? ''),
       };

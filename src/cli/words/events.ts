@@ -1,6 +1,6 @@
 /** Selects and summarizes the Kubernetes Events of a cluster. */
 import { type KubeObject, numberAt, stringAt } from '#kube/object.ts';
-import type { EventPicture } from './cluster.ts';
+import type { EventView } from './cluster.ts';
 
 const SHOWN = 5;
 const RECENT_MS = 3_600_000;
@@ -10,10 +10,10 @@ export function latestEvents(
   events: readonly KubeObject[],
   cluster: string,
   nowMs: number,
-): readonly EventPicture[] {
+): readonly EventView[] {
   return events
     .filter((event) => concerns(event, cluster))
-    .map(pictureOfEvent)
+    .map(eventView)
     .filter(({ time }) => nowMs - Date.parse(time) < RECENT_MS)
     .toSorted((one, other) => Date.parse(other.time) - Date.parse(one.time))
     .slice(0, SHOWN);
@@ -30,7 +30,7 @@ function isPartOf(name: string, cluster: string): boolean {
   return name.startsWith(`${cluster}-`) && /^\d{4}\b/.test(name.slice(cluster.length + 1));
 }
 
-export function pictureOfEvent(event: KubeObject): EventPicture {
+export function eventView(event: KubeObject): EventView {
   const count = numberAt(event, 'series', 'count') || numberAt(event, 'deprecatedCount');
   return {
     time:

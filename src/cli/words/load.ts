@@ -1,8 +1,8 @@
 /** Computes the load of each shard from two scrapes of its members' metrics. */
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
-import { size } from './amounts.ts';
-import type { MemberFigures } from './metrics.ts';
-import { columns, type Paint } from './paint.ts';
+import type { MemberMetrics } from './metrics.ts';
+import { columns, type Styles } from './styles.ts';
+import { size } from './units.ts';
 
 export interface ShardLoad {
   readonly shard: string;
@@ -18,12 +18,12 @@ export interface ShardLoad {
   readonly slowestDisk: { readonly member: string; readonly syncMs: number } | null;
 }
 
-type Figures = ReadonlyMap<string, MemberFigures>;
+type MetricsByMember = ReadonlyMap<string, MemberMetrics>;
 
 export function loadOf(
   cluster: KubeObject,
-  before: Figures,
-  after: Figures,
+  before: MetricsByMember,
+  after: MetricsByMember,
   seconds: number,
 ): readonly ShardLoad[] {
   return listAt(cluster, 'status', 'shards').map((shard) => {
@@ -72,7 +72,7 @@ const HEAD = [
   'SLOWEST DISK',
 ];
 
-export function loadLines(load: readonly ShardLoad[], paint: Paint): string[] {
+export function loadLines(load: readonly ShardLoad[], styles: Styles): string[] {
   const rows = load.map((one) => [
     one.shard,
     one.primary === '' ? 'none' : one.primary,
@@ -85,5 +85,5 @@ export function loadLines(load: readonly ShardLoad[], paint: Paint): string[] {
       ? ''
       : `${one.slowestDisk.syncMs.toFixed(1)} ms  ${one.slowestDisk.member}`,
   ]);
-  return columns([HEAD, ...rows], (cell, _, row) => (row === 0 ? paint.strong(cell) : cell));
+  return columns([HEAD, ...rows], (cell, _, row) => (row === 0 ? styles.strong(cell) : cell));
 }

@@ -1,6 +1,6 @@
 /** Parses the JSON log lines of members and merges them by time. */
 import { isRecord } from '#kube/object.ts';
-import type { Paint } from './paint.ts';
+import type { Styles } from './styles.ts';
 
 export interface LogLine {
   /** RFC 3339. A line without a time inherits that of the previous line, or '' if it is the first. */
@@ -54,16 +54,16 @@ const KNOWN = new Set([
   'stack',
 ]);
 
-export function logText({ time, member, raw, fields }: LogLine, paint: Paint): string {
-  if (fields === null) return `${paint.faint(`${time} ${member}`)} ${raw}`;
+export function logText({ time, member, raw, fields }: LogLine, styles: Styles): string {
+  if (fields === null) return `${styles.faint(`${time} ${member}`)} ${raw}`;
   const { level, msg = '', stack } = fields;
   const word = LEVELS[Number(level)] ?? String(level);
-  const colour = Number(level) >= 50 ? paint.bad : Number(level) >= 40 ? paint.warn : paint.good;
+  const color = Number(level) >= 50 ? styles.bad : Number(level) >= 40 ? styles.warn : styles.good;
   const rest = Object.entries(fields)
     .filter(([name, value]) => !KNOWN.has(name) && value !== undefined && value !== null)
-    .map(([name, value]) => ` ${paint.faint(`${name}=`)}${valueText(value)}`);
+    .map(([name, value]) => ` ${styles.faint(`${name}=`)}${valueText(value)}`);
   const trace = typeof stack === 'string' ? `\n${stack}` : '';
-  return `${paint.faint(`${time} ${member}`)} ${colour(word.padEnd(5))} ${valueText(msg, false)}${rest.join('')}${trace}`;
+  return `${styles.faint(`${time} ${member}`)} ${color(word.padEnd(5))} ${valueText(msg, false)}${rest.join('')}${trace}`;
 }
 
 function valueText(value: unknown, quoted = true): string {

@@ -10,7 +10,7 @@ const LINE = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)/;
 const LABEL = /([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"/g;
 
 /** Parses the samples whose names start with `holdfast_`. */
-export function samplesOf(text: string): readonly Sample[] {
+export function parseSamples(text: string): readonly Sample[] {
   return text.split('\n').flatMap((line) => {
     const [, name, labels = '', value] = (line.startsWith('holdfast_') && LINE.exec(line)) || [];
     if (name === undefined) return [];
@@ -23,7 +23,7 @@ export function samplesOf(text: string): readonly Sample[] {
 }
 
 /** The metrics that the cluster and load views use. */
-export interface MemberFigures {
+export interface MemberMetrics {
   readonly role: string;
   readonly memoryBytes: number;
   /** 0 means no limit. */
@@ -34,7 +34,7 @@ export interface MemberFigures {
   /** The replication lag of each peer in log entries, by name. Only the primary reports it. */
   readonly lag: Readonly<Record<string, number>>;
   /** The fraction of the disk that is free for writes, from 0 to 1. It is 1 if the member has no log yet. */
-  readonly roomShare: number;
+  readonly freeDiskFraction: number;
   /** The number of log syncs since the member started, and their total duration. */
   readonly syncs: number;
   readonly syncSeconds: number;
@@ -42,8 +42,8 @@ export interface MemberFigures {
   readonly usualSyncSeconds: number;
 }
 
-export function figuresOf(text: string): MemberFigures {
-  const samples = samplesOf(text);
+export function parseMemberMetrics(text: string): MemberMetrics {
+  const samples = parseSamples(text);
   const named = (name: string): readonly Sample[] =>
     samples.filter((sample) => sample.name === `holdfast_${name}`);
   const sum = (name: string): number => named(name).reduce((total, { value }) => total + value, 0);
@@ -59,7 +59,7 @@ export function figuresOf(text: string): MemberFigures {
       named('replication_lag_entries').map(({ labels, value }) => [labels['peer'] ?? '', value]),
     ),
     // A member that has not joined a shard has no log and reports 0 for both metrics.
-    roomShare: diskBytes === 0 ? 1 : sum('log_room_bytes') / diskBytes,
+    freeDiskFraction: diskBytes === 0 ? 1 : sum('log_room_bytes') / diskBytes,
     usualSyncSeconds: sum('log_usual_sync_seconds'),
     syncs: sum('log_sync_duration_seconds_count'),
     syncSeconds: sum('log_sync_duration_seconds_sum'),

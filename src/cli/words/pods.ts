@@ -1,7 +1,7 @@
 /** Summarizes the state of a member's pod. */
 import { fieldAt, isRecord, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
-export interface PodPicture {
+export interface PodView {
   readonly name: string;
   readonly ready: boolean;
   readonly restarts: number;
@@ -9,7 +9,7 @@ export interface PodPicture {
   readonly trouble: string;
 }
 
-export function pictureOfPod(pod: KubeObject): PodPicture {
+export function podView(pod: KubeObject): PodView {
   const [container] = listAt(pod, 'status', 'containerStatuses');
   const ready = conditionOf(pod, 'Ready');
   const isReady = stringAt(ready, 'status') === 'True';
@@ -17,7 +17,7 @@ export function pictureOfPod(pod: KubeObject): PodPicture {
     name: pod.metadata.name,
     ready: isReady,
     restarts: numberAt(container, 'restartCount'),
-    trouble: isReady ? '' : troubleOf(pod, container, stringAt(ready, 'message')),
+    trouble: isReady ? '' : podProblem(pod, container, stringAt(ready, 'message')),
   };
 }
 
@@ -25,7 +25,7 @@ function conditionOf(pod: KubeObject, type: string): unknown {
   return listAt(pod, 'status', 'conditions').find((one) => stringAt(one, 'type') === type);
 }
 
-function troubleOf(pod: KubeObject, container: unknown, message: string): string {
+function podProblem(pod: KubeObject, container: unknown, message: string): string {
   if (pod.metadata.deletionTimestamp !== undefined) return 'its pod is terminating';
   const scheduled = conditionOf(pod, 'PodScheduled');
   if (stringAt(scheduled, 'status') === 'False') {

@@ -5,10 +5,10 @@
  */
 import { isRecord, type KubeObject } from '#kube/object.ts';
 
-export const LEFT_OUT = '(redacted)';
+export const REDACTED = '(redacted)';
 
 /** Shorter secrets would match unrelated words and numbers. */
-const SHORTEST = 6;
+const MIN_SECRET_LENGTH = 6;
 
 const LOGIN = /([a-z][a-z0-9+.-]*:\/\/)[^\s/@"']+@/gi;
 const PARAMETER =
@@ -29,7 +29,7 @@ export class Redactor {
     const forms = new Set<string>();
     for (const secret of secrets) {
       const text = secret.trim();
-      if (text.length < SHORTEST) continue;
+      if (text.length < MIN_SECRET_LENGTH) continue;
       for (const form of [secret, text, escaped(text), encodeURIComponent(text)]) forms.add(form);
       for (const form of [secret, text]) forms.add(base64(form));
     }
@@ -39,13 +39,13 @@ export class Redactor {
 
   text(text: string): string {
     let clean = text;
-    for (const secret of this.#known) clean = clean.replaceAll(secret, LEFT_OUT);
+    for (const secret of this.#known) clean = clean.replaceAll(secret, REDACTED);
     return clean
-      .replace(PRIVATE_KEY, LEFT_OUT)
-      .replace(LOGIN, `$1${LEFT_OUT}@`)
-      .replace(PARAMETER, `$1${LEFT_OUT}`)
-      .replace(HEADER, `$1${LEFT_OUT}`)
-      .replace(ASSIGNMENT, `$1${LEFT_OUT}`);
+      .replace(PRIVATE_KEY, REDACTED)
+      .replace(LOGIN, `$1${REDACTED}@`)
+      .replace(PARAMETER, `$1${REDACTED}`)
+      .replace(HEADER, `$1${REDACTED}`)
+      .replace(ASSIGNMENT, `$1${REDACTED}`);
   }
 
   /** Returns a redacted copy of the object. A Secret keeps only the names of its keys. */
@@ -68,9 +68,9 @@ export class Redactor {
 
   #value(value: unknown, name: string): unknown {
     if (typeof value === 'string') {
-      if (SECRET_FIELD.test(name)) return LEFT_OUT;
+      if (SECRET_FIELD.test(name)) return REDACTED;
       const text = this.text(value);
-      return name === 'accessString' ? text.replace(ACCESS_PASSWORD, `$1$2${LEFT_OUT}`) : text;
+      return name === 'accessString' ? text.replace(ACCESS_PASSWORD, `$1$2${REDACTED}`) : text;
     }
     if (Array.isArray(value)) {
       if (name === 'env') return value.map((one: unknown) => this.#variable(one));
@@ -85,7 +85,7 @@ export class Redactor {
   /** Any environment variable may hold a secret, so all literal values are redacted. */
   #variable(variable: unknown): unknown {
     if (!isRecord(variable) || !('value' in variable)) return this.#value(variable, '');
-    return { ...(this.#value({ ...variable, value: '' }, '') as object), value: LEFT_OUT };
+    return { ...(this.#value({ ...variable, value: '' }, '') as object), value: REDACTED };
   }
 }
 

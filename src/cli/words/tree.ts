@@ -1,22 +1,22 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
-import { ago, size } from './amounts.ts';
-import type { ClusterPicture, Finding, MemberPicture } from './cluster.ts';
-import { columns, type Paint } from './paint.ts';
+import type { ClusterView, Finding, MemberView } from './cluster.ts';
+import { columns, type Styles } from './styles.ts';
+import { ago, size } from './units.ts';
 
 export interface TreeOptions {
-  readonly paint: Paint;
+  readonly styles: Styles;
   readonly nowMs: number;
   /** True to prefix the cluster name with its namespace. */
   readonly withNamespace: boolean;
 }
 
-export function treeOf(cluster: ClusterPicture, options: TreeOptions): string[] {
-  const { paint, withNamespace, nowMs } = options;
+export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
+  const { styles, withNamespace, nowMs } = options;
   const name = withNamespace ? `${cluster.namespace}/${cluster.name}` : cluster.name;
-  const colour = cluster.healthy ? paint.good : paint.bad;
+  const color = cluster.healthy ? styles.good : styles.bad;
   return [
-    `${paint.strong(name)} ${colour(cluster.summary)}`,
-    ...shardLines(cluster, paint),
+    `${styles.strong(name)} ${color(cluster.summary)}`,
+    ...shardLines(cluster, styles),
     ...section('problems', cluster.problems.flatMap(findingLines)),
     ...section('in progress', cluster.underWay),
     ...section('warnings', cluster.advice.flatMap(findingLines)),
@@ -40,7 +40,7 @@ function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `  ${line}`)];
 }
 
-function connectionLines(cluster: ClusterPicture): string[] {
+function connectionLines(cluster: ClusterView): string[] {
   const { endpoint, primaryEndpoint, connectionSecret } = cluster;
   if (endpoint === '') return [];
   return columns([
@@ -54,17 +54,17 @@ function findingLines({ condition, reason, message, remedy }: Finding): string[]
   return [`${condition} (${reason}): ${message}`, ...(remedy === '' ? [] : [`  → ${remedy}`])];
 }
 
-function shardLines({ shards }: ClusterPicture, paint: Paint): string[] {
+function shardLines({ shards }: ClusterView, styles: Styles): string[] {
   const all = shards.flatMap(({ members }) => members);
   const cells = columns(all.map(memberCells), (cell, column, row) =>
-    column !== 3 || cell === '' ? cell : stateColour(all[row], paint)(cell),
+    column !== 3 || cell === '' ? cell : stateColor(all[row], styles)(cell),
   );
   let at = 0;
   return shards.flatMap((shard, index) => {
     const isLast = index === shards.length - 1;
     const slots = shard.slots.length === 0 ? 'no slots' : `slots ${shard.slots.join(' ')}`;
-    const colour = shard.state === 'available' ? paint.good : paint.warn;
-    const head = `${isLast ? '└─' : '├─'} shard ${shard.name}  ${colour(shard.state)}  ${slots}`;
+    const color = shard.state === 'available' ? styles.good : styles.warn;
+    const head = `${isLast ? '└─' : '├─'} shard ${shard.name}  ${color(shard.state)}  ${slots}`;
     const members = shard.members.map((_, of) => {
       const branch = of === shard.members.length - 1 ? '└─' : '├─';
       return `${isLast ? '  ' : '│ '} ${branch} ${cells[at++]}`;
@@ -73,11 +73,11 @@ function shardLines({ shards }: ClusterPicture, paint: Paint): string[] {
   });
 }
 
-function stateColour({ state, trouble }: MemberPicture, paint: Paint): (text: string) => string {
-  return state === 'available' && trouble === '' ? paint.good : paint.warn;
+function stateColor({ state, trouble }: MemberView, styles: Styles): (text: string) => string {
+  return state === 'available' && trouble === '' ? styles.good : styles.warn;
 }
 
-function memberCells(member: MemberPicture): string[] {
+function memberCells(member: MemberView): string[] {
   const { lagEntries: lag, memoryBytes: memory, maxmemoryBytes: most } = member;
   const percent = memory === null || most === null ? 0 : Math.round((memory / most) * 100);
   return [

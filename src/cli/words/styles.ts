@@ -1,6 +1,6 @@
 /** Text styles and column layout for terminal output. */
 
-export interface Paint {
+export interface Styles {
   readonly good: (text: string) => string;
   readonly bad: (text: string) => string;
   readonly warn: (text: string) => string;
@@ -10,12 +10,12 @@ export interface Paint {
 
 const same = (text: string): string => text;
 /** Applies no styles. Used for files and tests. */
-export const PLAIN: Paint = { good: same, bad: same, warn: same, strong: same, faint: same };
+export const NO_STYLES: Styles = { good: same, bad: same, warn: same, strong: same, faint: same };
 
 /** Aligns rows in columns. Widths are measured before `paint` adds escape codes. */
 export function columns(
   rows: readonly (readonly string[])[],
-  paint: (cell: string, column: number, row: number) => string = same,
+  styles: (cell: string, column: number, row: number) => string = same,
 ): string[] {
   const widths: number[] = [];
   for (const row of rows) {
@@ -27,7 +27,7 @@ export function columns(
       .slice(0, last + 1)
       .map((cell, column) => {
         const space = column === last ? 0 : widths[column] - cell.length;
-        return paint(cell, column, at) + ' '.repeat(space);
+        return styles(cell, column, at) + ' '.repeat(space);
       })
       .join('  ');
   });

@@ -8,8 +8,15 @@ import { PATCH } from '#kube/client.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { findCluster, type Kube, wantsJson, writeJson } from './kube.ts';
+import {
+  CommandError,
+  EXIT,
+  type Flags,
+  type ParsedFlags,
+  programName,
+  UsageError,
+} from './subcommand.ts';
 import { seconds } from './terminal.ts';
-import { EXIT, type Flags, type GivenOptions, programName, UsageError, VerbError } from './verb.ts';
 
 export const CONFIRM_OPTIONS = {
   yes: {
@@ -23,20 +30,20 @@ export const CONFIRM_OPTIONS = {
   },
 } as const satisfies Flags;
 
-const LOOK_EVERY_MS = 500;
-const PATIENCE_MS = 120_000;
+const POLL_INTERVAL_MS = 500;
+const RESULT_TIMEOUT_MS = 120_000;
 /** The time allowed for each member after the operator has started the operation. */
-const MEMBER_PATIENCE_MS = 600_000;
+const MEMBER_TIMEOUT_MS = 600_000;
 
 type CommandName = (typeof COMMANDS)[number];
 
 /** Requests the operation and, without `--no-wait`, prints the result. `done` has a message for each success result. */
-export async function giveCommand(
+export async function runOperation(
   kube: Kube,
   cluster: KubeObject,
   name: CommandName,
   argument: string,
-  options: GivenOptions,
+  options: ParsedFlags,
   done: Readonly<Record<string, string>>,
 ): Promise<void> {
   const token = await annotate(kube, cluster, name, argument, options);
@@ -57,19 +64,19 @@ export async function giveCommand(
  *
  * @param onProgress receives the members that are not back yet.
  */
-export async function giveOrder(
+export async function runMemberOperation(
   kube: Kube,
   cluster: KubeObject,
   name: 'restart' | 'rebuild',
   argument: string,
-  options: GivenOptions,
+  options: ParsedFlags,
   onProgress?: (left: readonly string[]) => void,
 ): Promise<boolean> {
   const token = await annotate(kube, cluster, name, argument, options);
   if (token === null) return false;
   const run = await outcome(kube, cluster.metadata.name, name, token, onProgress);
   const result = stringAt(run, 'result');
-  if (result !== 'Done') throw new VerbError(result);
+  if (result !== 'Done') throw new CommandError(result);
   onProgress?.([]);
   return true;
 }
@@ -96,11 +103,11 @@ async function annotate(
   cluster: KubeObject,
   name: CommandName,
   argument: string,
-  options: GivenOptions,
+  options: ParsedFlags,
 ): Promise<string | null> {
   const { name: clusterName, namespace = kube.namespace } = cluster.metadata;
   if (fieldAt(cluster, 'spec', 'paused') === true) {
-    throw new VerbError(
+    throw new CommandError(
       `${clusterName} is paused, so the operator ignores requests: set spec.paused to false`,
     );
   }
@@ -125,31 +132,31 @@ async function outcome(
   token: string,
   onProgress?: (left: readonly string[]) => void,
 ): Promise<unknown> {
-  const isMeant = (one: unknown): boolean =>
+  const isRequested = (one: unknown): boolean =>
     stringAt(one, 'name') === name && stringAt(one, 'token') === token;
-  let untilMs = performance.now() + PATIENCE_MS;
+  let untilMs = performance.now() + RESULT_TIMEOUT_MS;
   let leftCount = 0;
   while (performance.now() < untilMs) {
     const object = await findCluster(kube, cluster);
-    const run = listAt(object, 'status', 'commands').find(isMeant);
+    const run = listAt(object, 'status', 'commands').find(isRequested);
     if (run !== undefined) return run;
-    const left = memberNames(listAt(object, 'status', 'runningCommands').find(isMeant));
+    const left = memberNames(listAt(object, 'status', 'runningCommands').find(isRequested));
     if (left.length > 0 && left.length !== leftCount) {
       leftCount = left.length;
-      untilMs = performance.now() + MEMBER_PATIENCE_MS;
+      untilMs = performance.now() + MEMBER_TIMEOUT_MS;
       onProgress?.(left);
     }
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
-  throw new VerbError(
+  throw new CommandError(
     leftCount > 0
-      ? `no member of ${cluster} came back within ${seconds(MEMBER_PATIENCE_MS)}, but the ${name} continues; for details, run ${programName()} status ${cluster}`
-      : `the operator reported no result within ${seconds(PATIENCE_MS)}: check that it is running; for details, run ${programName()} status ${cluster}`,
+      ? `no member of ${cluster} came back within ${seconds(MEMBER_TIMEOUT_MS)}, but the ${name} continues; for details, run ${programName()} status ${cluster}`
+      : `the operator reported no result within ${seconds(RESULT_TIMEOUT_MS)}: check that it is running; for details, run ${programName()} status ${cluster}`,
   );
 }
 
 /** Asks for confirmation before an operation that affects clients. Without a terminal, `--yes` is required. */
-export async function confirm(question: string, options: GivenOptions): Promise<void> {
+export async function confirm(question: string, options: ParsedFlags): Promise<void> {
   if (options['yes'] === true) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     throw new UsageError(`${question} Pass --yes to confirm without a terminal.`);
@@ -157,5 +164,5 @@ export async function confirm(question: string, options: GivenOptions): Promise<
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const answer = await terminal.question(`${question} Continue? [y/N] `);
   terminal.close();
-  if (!/^y(?:es)?$/i.test(answer.trim())) throw new VerbError('canceled; nothing was changed');
+  if (!/^y(?:es)?$/i.test(answer.trim())) throw new CommandError('canceled; nothing was changed');
 }

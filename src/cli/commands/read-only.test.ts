@@ -1,11 +1,11 @@
 /** Tests the read-only subcommands `users`, `top` and `logs`. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { logs } from '#cli/commands/logs.ts';
-import { top } from '#cli/commands/top.ts';
-import { users } from '#cli/commands/users.ts';
 import { CLUSTERS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
+import { logs } from './logs.ts';
+import { top } from './top.ts';
+import { users } from './users.ts';
 
-const OURS = '/apis/holdfast.dev/v1alpha1/namespaces/app';
+const HOLDFAST_API = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 let kube: Kubernetes;
 
 beforeEach(async () => {
@@ -25,7 +25,7 @@ test('users reports that an open cluster gives every client full access', async 
 });
 
 function putUser(name: string, ready: string, message: string, passwordCount: number): void {
-  kube.server.put(`${OURS}/users`, {
+  kube.server.put(`${HOLDFAST_API}/users`, {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'User',
     metadata: { name, namespace: 'app' },
@@ -44,7 +44,7 @@ test('users lists the permissions of each user and names a missing Secret', asyn
   kube.server.put(CLUSTERS, { ...cluster, spec: { aclName: 'staff' } });
   putUser('first', 'True', 'the user is active', 1);
   putUser('second', 'False', 'there is no Secret second', 0);
-  kube.server.put(`${OURS}/acls`, {
+  kube.server.put(`${HOLDFAST_API}/acls`, {
     apiVersion: 'holdfast.dev/v1alpha1',
     kind: 'ACL',
     metadata: { name: 'staff', namespace: 'app' },
@@ -68,10 +68,10 @@ test('top counts commands and syncs between two scrapes', async () => {
     `holdfast_memory_used_bytes 2048\nholdfast_keys 3\nholdfast_connections 4\n` +
     `holdfast_log_sync_duration_seconds_count ${commands}\n` +
     `holdfast_log_sync_duration_seconds_sum ${commands / 4}\n`;
-  let looks = 0;
+  let scrapes = 0;
   kube.refuse = ({ path }) => {
     if (path.endsWith('shop-0001-001-0:9121/proxy/metrics')) {
-      kube.metrics.set('shop-0001-001-0', text(1000 * looks++));
+      kube.metrics.set('shop-0001-001-0', text(1000 * scrapes++));
     }
     return null;
   };

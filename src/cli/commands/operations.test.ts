@@ -1,10 +1,10 @@
 /** Tests the subcommands that ask for confirmation, request an operation from the operator and wait for it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { applyNow } from '#cli/commands/apply-now.ts';
-import { failover } from '#cli/commands/failover.ts';
-import { rebuild } from '#cli/commands/rebuild.ts';
-import { restart } from '#cli/commands/restart.ts';
 import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
+import { applyNow } from './apply-now.ts';
+import { failover } from './failover.ts';
+import { rebuild } from './rebuild.ts';
+import { restart } from './restart.ts';
 
 let kube: Kubernetes;
 
@@ -19,7 +19,7 @@ afterEach(async () => {
 });
 
 /** Simulates the operator: reports the result of the named operation when the cluster is next polled. */
-function operatorAnswers(name: string, run: object): void {
+function operatorReports(name: string, run: object): void {
   kube.refuse = ({ method }) => {
     const cluster = kube.server.object(`${CLUSTERS}/shop`);
     const given = cluster?.metadata.annotations?.[`holdfast.dev/${name}`];
@@ -33,7 +33,7 @@ function operatorAnswers(name: string, run: object): void {
 }
 
 test('failover sends one request, waits for it and reports how long writes were unavailable', async () => {
-  operatorAnswers('failover', { result: 'Done', refusedWriteMs: 61 });
+  operatorReports('failover', { result: 'Done', refusedWriteMs: 61 });
   const { stdout, exitCode } = await kube.run(failover, ['shop', '0001'], { yes: true });
   expect(stdout).toBe(
     'a replica has taken over from shop-0001-001; writes were unavailable for 61 ms\n',
@@ -44,11 +44,11 @@ test('failover sends one request, waits for it and reports how long writes were 
 });
 
 test('apply-now exits with 0 if there is nothing to apply, and with 1 if it fails', async () => {
-  operatorAnswers('apply-now', { result: 'NothingToApply' });
+  operatorReports('apply-now', { result: 'NothingToApply' });
   const { stdout, exitCode } = await kube.run(applyNow, ['shop'], { yes: true });
   expect(stdout).toContain('nothing to apply');
   expect(exitCode).toBe(0);
-  operatorAnswers('apply-now', { result: 'Refused' });
+  operatorReports('apply-now', { result: 'Refused' });
   expect(await kube.run(applyNow, ['shop'], { yes: true })).toMatchObject({
     stdout: 'apply-now failed: Refused\n',
     exitCode: 1,
@@ -75,8 +75,8 @@ test.each([
   [restart, ['shop'], 'Pass --yes to confirm without a terminal'],
   [restart, ['shop', 'x'], 'shop has no member x; its members are shop-0001-001'],
   [rebuild, ['shop', 'x'], 'shop has no member x; its members are shop-0001-001'],
-])('%# an invalid or unconfirmed request changes nothing', async (verb, operands, words) => {
-  await expect(kube.run(verb, operands)).rejects.toThrow(words);
+])('%# an invalid or unconfirmed request changes nothing', async (subcommand, operands, text) => {
+  await expect(kube.run(subcommand, operands)).rejects.toThrow(text);
   expect(kube.server.requests.filter(({ method }) => method !== 'GET')).toEqual([]);
 });
 
@@ -105,7 +105,7 @@ test('restart reports each member when it is back', async () => {
 });
 
 test('restart requests only the named members', async () => {
-  operatorAnswers('restart', { result: 'Done' });
+  operatorReports('restart', { result: 'Done' });
   const restarted = ['shop-0001-002', 'shop-0001-l01'];
   const { stdout } = await kube.run(restart, ['shop', ...restarted], { yes: true, output: 'json' });
   expect(JSON.parse(stdout)).toEqual({ restarted });
@@ -113,14 +113,14 @@ test('restart requests only the named members', async () => {
 });
 
 test('rebuild sends the request and waits until the member is back', async () => {
-  operatorAnswers('rebuild', { result: 'Done' });
+  operatorReports('rebuild', { result: 'Done' });
   const { stdout } = await kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
   expect(stdout).toContain('shop-0001-002 is back with a new volume');
   expect(annotation('rebuild')).toMatch(/^shop-0001-002@\w+$/);
 });
 
 test('a refused rebuild fails with the message from the operator', async () => {
-  operatorAnswers('rebuild', { result: 'Refused: shard 0001 cannot spare shop-0001-002 now' });
+  operatorReports('rebuild', { result: 'Refused: shard 0001 cannot spare shop-0001-002 now' });
   const run = kube.run(rebuild, ['shop', 'shop-0001-002'], { yes: true });
   await expect(run).rejects.toThrow('cannot spare shop-0001-002 now');
 });

@@ -24,19 +24,19 @@ export interface CommandForm {
   readonly options: Flags;
   /** Command lines, without the program name. */
   readonly examples: readonly string[];
-  run(options: GivenOptions, operands: readonly string[]): Promise<void>;
+  run(options: ParsedFlags, operands: readonly string[]): Promise<void>;
 }
 
-export interface Verb extends CommandForm {
+export interface Subcommand extends CommandForm {
   readonly group: 'local' | 'inspect' | 'operate' | 'backup' | 'other';
   /** One line for the top-level help. */
   readonly summary: string;
   /** The form for local mode. It is selected by at least `leastOperands` operands, or by a flag that only it has. */
-  readonly local?: { readonly form: CommandForm; readonly leastOperands: number };
+  readonly local?: { readonly form: CommandForm; readonly minOperands: number };
 }
 
 /** Returns the flags of both forms of a subcommand. */
-export function optionsOf({ options, local }: Verb): Flags {
+export function optionsOf({ options, local }: Subcommand): Flags {
   return { ...options, ...local?.form.options };
 }
 
@@ -46,12 +46,12 @@ export function programName(): string {
 }
 
 /** The parsed flags, by long name. */
-export type GivenOptions = Readonly<Record<string, OptionValue | OptionValue[] | undefined>>;
+export type ParsedFlags = Readonly<Record<string, OptionValue | OptionValue[] | undefined>>;
 type OptionValue = string | boolean;
 
 /** Exit codes. Scripts depend on these values. */
 export const EXIT = {
-  fine: 0,
+  success: 0,
   /** The operation failed, or the inspected object is unhealthy. */
   failed: 1,
   /** The command line is invalid. */
@@ -66,7 +66,7 @@ export class UsageError extends Error {
 }
 
 /** An expected failure, which is printed without a stack trace. */
-export class VerbError extends Error {
+export class CommandError extends Error {
   override readonly name = 'VerbError';
   readonly exitCode: number;
 

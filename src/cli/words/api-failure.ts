@@ -1,6 +1,6 @@
 /** Explains an error response of the API server, such as a missing permission or an expired login. */
 
-export interface Refusal {
+export interface ApiFailure {
   readonly status: number;
   readonly code: string;
   readonly message: string;
@@ -9,7 +9,7 @@ export interface Refusal {
 const FORBIDDEN =
   /User "(?<user>[^"]*)" cannot (?<verb>\w+) resource "(?<resource>[^"]*)"(?: in API group "(?<group>[^"]*)")?(?: in the namespace "(?<namespace>[^"]*)")?/;
 
-export function refusalText({ status, code, message }: Refusal): string {
+export function describeApiFailure({ status, code, message }: ApiFailure): string {
   if (status === 401) {
     return 'Kubernetes authentication failed (401): log in again, or select another kubeconfig context';
   }
