@@ -1,6 +1,6 @@
 /** Terminal colors. They apply only if standard output is a terminal and `NO_COLOR` is not set. */
 import { styleText } from 'node:util';
-import type { Styles } from '#cli/words/styles.ts';
+import type { Styles } from '#cli/format/styles.ts';
 
 const styled =
   (style: Parameters<typeof styleText>[0]) =>

@@ -4,9 +4,10 @@
  * the shell should also complete file names, and `:4` otherwise.
  */
 import { parseArgs, type ParseArgsOptionsConfig } from 'node:util';
-import { whyNotRestorable } from '#cli/words/progress.ts';
 import { listAt, stringAt } from '#kube/object.ts';
-import { listClusters, withKube } from './kube.ts';
+import { listClusters } from '#management/kube.ts';
+import { whyNotRestorable } from '#management/model/progress.ts';
+import { withKube } from './kube.ts';
 import { optionsOf, type ParsedFlags, type Subcommand, UsageError } from './subcommand.ts';
 
 const SCRIPTS: Readonly<Record<string, string>> = {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { logLine, logText } from '#cli/words/log.ts';
-import { NO_STYLES } from '#cli/words/styles.ts';
+import { logText } from '#cli/format/log.ts';
+import { NO_STYLES } from '#cli/format/styles.ts';
+import { logLine } from '#management/model/log.ts';
 import { printableLog } from './printable-log.ts';
 
 const ATTACK = '\u001b]0;title\u0007\u009b2J\r\nforged';

@@ -1,6 +1,6 @@
 /** Log lines can contain text from scripts and clients, which must not reach a terminal as control characters. */
 import { printable, printableLines } from '#base/printable.ts';
-import type { LogLine } from '#cli/words/log.ts';
+import type { LogLine } from '#management/model/log.ts';
 
 /** Returns the line with every string escaped. Only a stack trace keeps its line feeds. */
 export function printableLog({ time, member, raw, fields }: LogLine): LogLine {

@@ -1,9 +1,9 @@
 /** Formats the events and addresses of a local cluster for the terminal, and handles Ctrl-C. */
 import { totalsOf } from '#backup/catalog/manifest.ts';
 import type { ListedBackup } from '#backup/catalog/task.ts';
-import { size } from '#cli/words/units.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { LOOPBACK, portsOf } from '#local/ports.ts';
+import { size } from '#management/model/units.ts';
 
 const MEMBERSHIP = {
   joined: 'is joining its shard with an empty disk',

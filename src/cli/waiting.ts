@@ -1,9 +1,8 @@
-/** Waits for a new Snapshot or MemoryCluster to become ready and prints its progress. It never deletes the object. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Progress } from '#cli/words/progress.ts';
-import { isNotFound } from '#kube/errors.ts';
+/** Waits for a new Snapshot or MemoryCluster from the command line, and prints its progress and outcome. */
 import type { KubeObject } from '#kube/object.ts';
-import { type Kube, wantsJson, writeJson } from './kube.ts';
+import type { Kube } from '#management/kube.ts';
+import { waitUntilReady } from '#management/wait.ts';
+import { wantsJson, writeJson } from './kube.ts';
 import { CommandError, type Flags, type ParsedFlags, UsageError } from './subcommand.ts';
 
 const DEFAULT_TIMEOUT = '1h';
@@ -18,9 +17,6 @@ export const WAIT_OPTIONS = {
   },
 } as const satisfies Flags;
 
-const POLL_INTERVAL_MS = 500;
-/** Many blockers clear without intervention within this time. */
-const STUCK_TIMEOUT_MS = 120_000;
 const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
 
 export interface WaitOptions {
@@ -41,13 +37,13 @@ export function readWaitOptions(options: ParsedFlags): WaitOptions {
 
 /** Prints the outcome. With `-o json`, prints the last observed object, even after a failure. */
 export async function follow(
-  { client, namespace }: Kube,
+  kube: Kube,
   kind: 'Snapshot' | 'MemoryCluster',
   made: KubeObject,
-  progressOf: (object: KubeObject) => Progress,
   { timeoutMs, asJson }: WaitOptions,
 ): Promise<void> {
-  const { name, uid } = made.metadata;
+  const { namespace } = kube;
+  const { name } = made.metadata;
   const what = `${kind} ${name}`;
   const hint = `check it with kubectl describe -n ${namespace} ${kind.toLowerCase()} ${name}`;
   if (timeoutMs === null) {
@@ -55,33 +51,16 @@ export async function follow(
     else process.stdout.write(`${what} was created; ${hint}\n`);
     return;
   }
-  let movedMs = performance.now();
-  const untilMs = movedMs + timeoutMs;
-  let reported = '';
-  for (;;) {
-    const object = await client.get(kind, namespace, name).catch((error: unknown) => {
-      if (isNotFound(error)) return null;
-      throw error;
-    });
-    if (object === null || object.metadata.uid !== uid)
-      throw new CommandError(`${what} was deleted`);
-    const { state, text } = progressOf(object);
-    const nowMs = performance.now();
-    if (state !== 'stuck') movedMs = nowMs;
-    const isTooLong = nowMs >= untilMs || nowMs - movedMs >= STUCK_TIMEOUT_MS;
-    if (state === 'done' || state === 'failed' || isTooLong) {
-      if (asJson) writeJson(object);
-      if (state === 'failed') throw new CommandError(`${what}: ${text}`);
-      if (state !== 'done') {
-        throw new CommandError(
-          `${what} is not ready: ${text}\nIt was not deleted and may still become ready; ${hint}`,
-        );
-      }
-      if (!asJson) process.stdout.write(`${what}: ${text}\n`);
-      return;
-    }
-    if (text !== reported) process.stderr.write(`${what}: ${text}\n`);
-    reported = text;
-    await sleep(POLL_INTERVAL_MS);
+  const { object, progress } = await waitUntilReady(kube, kind, made, timeoutMs, (text) => {
+    process.stderr.write(`${what}: ${text}\n`);
+  });
+  const { state, text } = progress;
+  if (asJson) writeJson(object);
+  if (state === 'failed') throw new CommandError(`${what}: ${text}`);
+  if (state !== 'done') {
+    throw new CommandError(
+      `${what} is not ready: ${text}\nIt was not deleted and may still become ready; ${hint}`,
+    );
   }
+  if (!asJson) process.stdout.write(`${what}: ${text}\n`);
 }

@@ -202,12 +202,22 @@ const MODULES: Record<string, Module> = {
   'src/backup/main.ts': { pure: false, may: ['#base', '#backup', 'node:'] },
   'src/cli': {
     pure: false,
-    may: ['#base', '#backup', '#node/acl', '#api', '#kube', '#local', 'node:', 'ioredis', 'yaml'],
+    may: [
+      '#base',
+      '#backup',
+      '#node/acl',
+      '#api',
+      '#kube',
+      '#local',
+      '#management',
+      'node:',
+      'ioredis',
+      'yaml',
+    ],
   },
-  'src/cli/words': {
-    pure: true,
-    may: ['#base', '#api', '#kube/object.ts'],
-  },
+  'src/cli/format': { pure: true, may: ['#base', '#management/model'] },
+  'src/management': { pure: false, may: ['#base', '#api', '#kube', 'node:timers'] },
+  'src/management/model': { pure: true, may: ['#base', '#api', '#kube/object.ts'] },
   'src/monitoring/alerts': { pure: true, may: [] },
   'src/monitoring/dashboards': { pure: true, may: ['#base'] },
   'src/operator/main.ts': {

@@ -1,7 +1,9 @@
 /** `holdfast apply-now`: applies pending updates without waiting for the maintenance window. */
-import { findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
-import { confirm, CONFIRM_OPTIONS, runOperation } from '#cli/operation.ts';
+import { KUBE_OPTIONS, oneCluster, wantsJson, withKube } from '#cli/kube.ts';
+import { confirm, CONFIRM_OPTIONS, printResult, waitsFor } from '#cli/operation.ts';
 import type { Subcommand } from '#cli/subcommand.ts';
+import { findCluster } from '#management/kube.ts';
+import { requestApplyNow } from '#management/operations.ts';
 
 export const applyNow: Subcommand = {
   group: 'operate',
@@ -14,10 +16,13 @@ export const applyNow: Subcommand = {
   options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
   async run(options, operands) {
     const name = oneCluster('apply-now', operands);
+    const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
       await confirm(`The members of ${name} will be restarted one at a time.`, options);
-      await runOperation(kube, cluster, 'apply-now', '', options, {
+      const request = await requestApplyNow(kube, cluster);
+      if (!waitsFor(request, options)) return;
+      await printResult(kube, request, asJson, {
         Done: 'the members are being restarted one at a time',
         NothingToApply:
           'nothing to apply: no change is pending, and the cluster has the newest image or sets its own',

@@ -1,10 +1,8 @@
 /** `holdfast backup CLUSTER`: creates a Snapshot of a cluster on Kubernetes. */
-import { API_VERSION } from '#api/kinds.ts';
-import { createNew, findCluster, KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
-import { CommandError, type Subcommand } from '#cli/subcommand.ts';
+import { KUBE_OPTIONS, oneCluster, withKube } from '#cli/kube.ts';
+import type { Subcommand } from '#cli/subcommand.ts';
 import { follow, readWaitOptions, WAIT_OPTIONS } from '#cli/waiting.ts';
-import { backupProgress } from '#cli/words/progress.ts';
-import { fieldAt } from '#kube/object.ts';
+import { createBackup } from '#management/backup.ts';
 import { localBackup, readBackupName } from './local-backups.ts';
 
 export const backup: Subcommand = {
@@ -32,18 +30,8 @@ export const backup: Subcommand = {
     const name = readBackupName(options, `${clusterName}-`);
     const waiting = readWaitOptions(options);
     await withKube(options, async (kube) => {
-      if (fieldAt(await findCluster(kube, clusterName), 'spec', 'suspend') === true) {
-        throw new CommandError(
-          `${clusterName} is suspended, but a backup needs running members: set spec.suspend to false`,
-        );
-      }
-      const snapshot = {
-        apiVersion: API_VERSION,
-        kind: 'Snapshot',
-        metadata: { name, namespace: kube.namespace },
-        spec: { clusterName, verify: options['verify'] === true },
-      };
-      await follow(kube, 'Snapshot', await createNew(kube, snapshot), backupProgress, waiting);
+      const snapshot = await createBackup(kube, clusterName, name, options['verify'] === true);
+      await follow(kube, 'Snapshot', snapshot, waiting);
     });
   },
 };

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { LABELS, PATHS } from '#api/names.ts';
-import { findCluster, type Kube, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
-import { listMemberPods, mayRespond } from '#cli/members.ts';
+import { type Login, redisCliArguments } from '#cli/format/redis-cli-arguments.ts';
+import { KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import {
   CommandError,
   EXIT,
@@ -15,10 +15,11 @@ import {
   type Subcommand,
   UsageError,
 } from '#cli/subcommand.ts';
-import { podView } from '#cli/words/pods.ts';
-import { type Login, redisCliArguments } from '#cli/words/redis-cli.ts';
 import { ApiError, isNotFound } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
+import { findCluster, type Kube } from '#management/kube.ts';
+import { listMemberPods, mayRespond } from '#management/members.ts';
+import { podView } from '#management/model/pods.ts';
 
 export const connect: Subcommand = {
   group: 'inspect',

@@ -1,8 +1,9 @@
 /** `holdfast failover`: switches the primary of a shard to another member. */
-import { findCluster, KUBE_OPTIONS, withKube } from '#cli/kube.ts';
-import { confirm, CONFIRM_OPTIONS, runOperation } from '#cli/operation.ts';
+import { KUBE_OPTIONS, wantsJson, withKube } from '#cli/kube.ts';
+import { confirm, CONFIRM_OPTIONS, printResult, waitsFor } from '#cli/operation.ts';
 import { type Subcommand, UsageError } from '#cli/subcommand.ts';
-import { listAt, stringAt } from '#kube/object.ts';
+import { findCluster } from '#management/kube.ts';
+import { checkFailover, requestFailover } from '#management/operations.ts';
 
 export const failover: Subcommand = {
   group: 'operate',
@@ -18,37 +19,17 @@ export const failover: Subcommand = {
     if (name === undefined || target === undefined || others.length > 0) {
       throw new UsageError('failover requires a cluster name and one shard or member');
     }
+    const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
-      const shards = listAt(cluster, 'status', 'shards');
-      const shard = shards.find(
-        (one) => stringAt(one, 'name') === target || dataMembers(one).includes(target),
-      );
-      if (shard === undefined) {
-        const known = shards.flatMap((one) => [stringAt(one, 'name'), ...dataMembers(one)]);
-        throw new UsageError(
-          `${name} has no shard or data member ${target}; choose one of ${known.join(', ')}`,
-        );
-      }
-      const primary = stringAt(shard, 'primary');
-      if (target === primary) throw new UsageError(`${target} is already the primary`);
-      if (dataMembers(shard).length < 2) {
-        throw new UsageError(
-          `shard ${stringAt(shard, 'name')} has no replica to promote: increase spec.numReplicasPerShard`,
-        );
-      }
+      const primary = checkFailover(cluster, target);
       await confirm(
         `A replica will take over from ${primary}, and writes will pause briefly.`,
         options,
       );
       const done = { Done: `a replica has taken over from ${primary}` };
-      await runOperation(kube, cluster, 'failover', target, options, done);
+      const request = await requestFailover(kube, cluster, target);
+      if (waitsFor(request, options)) await printResult(kube, request, asJson, done);
     });
   },
 };
-
-function dataMembers(shard: unknown): string[] {
-  return listAt(shard, 'members')
-    .filter((member) => stringAt(member, 'kind') === 'data')
-    .map((member) => stringAt(member, 'name'));
-}

@@ -11,12 +11,12 @@ import {
   UsageError,
 } from '#cli/subcommand.ts';
 import { backupLine } from '#cli/terminal.ts';
-import { size } from '#cli/words/units.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { size } from '#management/model/units.ts';
 import { DATA_FLAG, readBasePort, RUN_OPTIONS, runClusters } from './local.ts';
 
 const LOCATION_OPTIONS = {

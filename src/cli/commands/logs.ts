@@ -1,28 +1,13 @@
 /** `holdfast logs`: prints the logs of a cluster's members, merged by time. */
 import { TERMINAL_STYLES } from '#cli/colors.ts';
-import {
-  describeKubeError,
-  findCluster,
-  type Kube,
-  KUBE_OPTIONS,
-  tryRead,
-  wantsJson,
-  withKube,
-} from '#cli/kube.ts';
-import { listMemberPods } from '#cli/members.ts';
+import { logText } from '#cli/format/log.ts';
+import { KUBE_OPTIONS, wantsJson, withKube } from '#cli/kube.ts';
 import { printableLog } from '#cli/printable-log.ts';
-import {
-  CommandError,
-  EXIT,
-  type ParsedFlags,
-  type Subcommand,
-  UsageError,
-} from '#cli/subcommand.ts';
+import { EXIT, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
-import { type LogLine, logLine, logText, merged } from '#cli/words/log.ts';
-import { errorMessage } from '#kube/errors.ts';
-import { pathOf } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { findCluster, type Kube } from '#management/kube.ts';
+import { chosenPods, followLogs, type Pods, readLogs } from '#management/logs.ts';
+import type { LogLine } from '#management/model/log.ts';
 
 const DEFAULT_LINES = 100;
 
@@ -60,8 +45,11 @@ export const logs: Subcommand = {
     await withKube(options, async (kube) => {
       await findCluster(kube, name);
       const pods = await chosenPods(kube, name, members);
-      if (options['follow'] === true) await follow(kube, pods, lines, write);
-      else for (const line of await past(kube, pods, lines)) write(line);
+      if (options['follow'] === true) return follow(kube, pods, lines, write);
+      const recent = await readLogs(kube, pods, lines);
+      for (const line of recent.hidden) process.stderr.write(`${line}\n`);
+      if (recent.hidden.length === pods.size && pods.size > 0) process.exitCode = EXIT.unknown;
+      for (const line of recent.lines) write(line);
     });
   },
 };
@@ -72,101 +60,18 @@ function linesOf({ tail }: ParsedFlags): number {
   throw new UsageError(`--tail ${String(tail)} must be a non-negative integer`);
 }
 
-type Pods = ReadonlyMap<string, KubeObject>;
-
-async function chosenPods(kube: Kube, cluster: string, members: readonly string[]): Promise<Pods> {
-  const hidden: string[] = [];
-  const pods = await listMemberPods(kube, kube.namespace, cluster, hidden);
-  if (pods === null) throw new CommandError(hidden.join('; '), EXIT.unknown);
-  const unknown = members.find((member) => !pods.has(member));
-  if (unknown !== undefined) {
-    throw new UsageError(
-      `${cluster} has no pod for member ${unknown}; members with pods: ${[...pods.keys()].join(', ')}`,
-    );
-  }
-  return members.length === 0
-    ? pods
-    : new Map([...pods].filter(([member]) => members.includes(member)));
-}
-
-async function past(kube: Kube, pods: Pods, lines: number): Promise<readonly LogLine[]> {
-  const hidden: string[] = [];
-  const found = await Promise.all(
-    [...pods].map(async ([member, { metadata }]) => {
-      const text = await tryRead(member, hidden, () =>
-        kube.client.log(kube.namespace, metadata.name, lines),
-      );
-      return linesIn(text ?? '', member);
-    }),
-  );
-  for (const line of hidden) process.stderr.write(`${line}\n`);
-  if (hidden.length === pods.size && pods.size > 0) process.exitCode = EXIT.unknown;
-  return merged(found);
-}
-
-function linesIn(text: string, member: string): readonly LogLine[] {
-  const lines: LogLine[] = [];
-  for (const line of text.split('\n')) {
-    if (line !== '') lines.push(logLine(line, member, lines.at(-1)?.time ?? ''));
-  }
-  return lines;
-}
-
-/** Lines from different members arrive slightly out of order, so they are buffered for this long and sorted. */
-const SORTED_WITHIN_MS = 300;
-const RETRY_MS = 2000;
-/** The longest possible timer. An idle member may log nothing, so silence is not an error. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
-
 async function follow(
   kube: Kube,
   pods: Pods,
-  lines: number,
-  write: (line: LogLine) => void,
+  tail: number,
+  onLine: (line: LogLine) => void,
 ): Promise<void> {
-  const interrupted = untilInterrupted();
   const abort = new AbortController();
-  let waiting: LogLine[] = [];
-  const timer = setInterval(() => {
-    const sorted = merged([waiting]);
-    waiting = [];
-    sorted.forEach(write);
-  }, SORTED_WITHIN_MS);
-  const listen = async (member: string, pod: string): Promise<void> => {
-    let last = '';
-    let lastError = '';
-    let from: Record<string, string> = { tailLines: String(lines) };
-    while (!abort.signal.aborted) {
-      const known = last;
-      try {
-        await kube.client.stream({
-          path: pathOf('Pod', kube.namespace, pod, 'log'),
-          query: { follow: 'true', ...from },
-          silenceMs: MAX_TIMER_MS,
-          signal: abort.signal,
-          onLine: (text) => {
-            const line = logLine(text, member, last);
-            // `sinceTime` has a resolution of one second, so a reconnect repeats some lines.
-            if (known !== '' && line.time <= known) return;
-            last = line.time;
-            waiting.push(line);
-          },
-        });
-      } catch (error) {
-        if (abort.signal.aborted) return;
-        const text = `${member}: ${describeKubeError(error, 'the API server') ?? errorMessage(error)}\n`;
-        if (text !== lastError) process.stderr.write(text);
-        lastError = text;
-      }
-      // The pod may be restarting. Its new container starts with an empty log.
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-      if (last !== '') from = { sinceTime: last };
-    }
-  };
-  const listening = [...pods].map(([member, { metadata }]) => listen(member, metadata.name));
-  await interrupted;
-  abort.abort();
-  clearInterval(timer);
-  merged([waiting]).forEach(write);
-  await Promise.race([Promise.all(listening), new Promise((resolve) => setTimeout(resolve, 100))]);
+  void untilInterrupted().then(() => abort.abort());
+  await followLogs(kube, pods, {
+    tail,
+    signal: abort.signal,
+    onLine,
+    onError: (message) => void process.stderr.write(`${message}\n`),
+  });
 }

@@ -1,8 +1,9 @@
 /** `holdfast rebuild`: replaces a member's volume with an empty one, which is filled from the rest of its shard. */
-import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
-import { chooseMembers, confirm, CONFIRM_OPTIONS, runMemberOperation } from '#cli/operation.ts';
+import { KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
+import { confirm, CONFIRM_OPTIONS, waitsFor } from '#cli/operation.ts';
 import { type Subcommand, UsageError } from '#cli/subcommand.ts';
-import { listAt, stringAt } from '#kube/object.ts';
+import { findCluster } from '#management/kube.ts';
+import { checkRebuild, requestRebuild, waitForMembers } from '#management/operations.ts';
 
 export const rebuild: Subcommand = {
   group: 'operate',
@@ -21,19 +22,16 @@ export const rebuild: Subcommand = {
     const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
-      chooseMembers(cluster, [member]);
-      const isAlone = listAt(cluster, 'status', 'shards').some((shard) => {
-        const data = listAt(shard, 'members').filter((one) => stringAt(one, 'kind') === 'data');
-        return data.length === 1 && stringAt(data[0], 'name') === member;
-      });
-      const pause = isAlone ? ' Its shard will be unavailable until it is back.' : '';
-      const claimOutcome =
-        stringAt(cluster, 'spec', 'storage', 'reclaimPolicy') === 'Delete' ? 'deleted' : 'kept';
+      const { interruptsShard, deletesClaim } = checkRebuild(cluster, member);
+      const pause = interruptsShard ? ' Its shard will be unavailable until it is back.' : '';
+      const claimOutcome = deletesClaim ? 'deleted' : 'kept';
       await confirm(
         `${member} will get an empty volume, and its old claim will be ${claimOutcome}.${pause}`,
         options,
       );
-      if (!(await runMemberOperation(kube, cluster, 'rebuild', member, options))) return;
+      const request = await requestRebuild(kube, cluster, member);
+      if (!waitsFor(request, options)) return;
+      await waitForMembers(kube, request);
       if (asJson) writeJson({ rebuilt: member });
       else process.stdout.write(`${member} is back with a new volume and has caught up\n`);
     });

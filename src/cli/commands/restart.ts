@@ -1,7 +1,9 @@
 /** `holdfast restart`: restarts members one at a time while the cluster keeps serving clients. */
-import { findCluster, KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
-import { chooseMembers, confirm, CONFIRM_OPTIONS, runMemberOperation } from '#cli/operation.ts';
+import { KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
+import { confirm, CONFIRM_OPTIONS, waitsFor } from '#cli/operation.ts';
 import { type Subcommand, UsageError } from '#cli/subcommand.ts';
+import { findCluster } from '#management/kube.ts';
+import { chooseMembers, requestRestart, waitForMembers } from '#management/operations.ts';
 
 export const restart: Subcommand = {
   group: 'operate',
@@ -23,22 +25,17 @@ export const restart: Subcommand = {
         `${chosen.length} members of ${name} will be restarted one at a time.`,
         options,
       );
+      const request = await requestRestart(kube, cluster, asked);
+      if (!waitsFor(request, options)) return;
       const back = new Set<string>();
-      const isDone = await runMemberOperation(
-        kube,
-        cluster,
-        'restart',
-        asked.join(','),
-        options,
-        (left) => {
-          for (const member of new Set(chosen).difference(new Set([...left, ...back]))) {
-            back.add(member);
-            if (!asJson)
-              process.stdout.write(`${member} is back (${back.size} of ${chosen.length})\n`);
-          }
-        },
-      );
-      if (isDone && asJson) writeJson({ restarted: [...back] });
+      await waitForMembers(kube, request, (left) => {
+        for (const member of new Set(chosen).difference(new Set([...left, ...back]))) {
+          back.add(member);
+          if (!asJson)
+            process.stdout.write(`${member} is back (${back.size} of ${chosen.length})\n`);
+        }
+      });
+      if (asJson) writeJson({ restarted: [...back] });
     });
   },
 };

@@ -1,23 +1,12 @@
 /** `holdfast status`: prints the health of clusters, with their shards, members and problems. */
 import { TERMINAL_STYLES } from '#cli/colors.ts';
-import {
-  findCluster,
-  type Kube,
-  KUBE_OPTIONS,
-  listClusters,
-  tryRead,
-  wantsJson,
-  withKube,
-  writeJson,
-} from '#cli/kube.ts';
-import { listMemberPods, scrapeMembers } from '#cli/members.ts';
+import { treeOf } from '#cli/format/tree.ts';
+import { KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { EXIT, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
-import { clusterView, type ClusterView } from '#cli/words/cluster.ts';
-import { latestEvents } from '#cli/words/events.ts';
-import { podView } from '#cli/words/pods.ts';
-import { treeOf } from '#cli/words/tree.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { findCluster, type Kube, listClusters } from '#management/kube.ts';
+import type { ClusterView } from '#management/model/cluster.ts';
+import { inspectCluster } from '#management/status.ts';
 
 export const status: Subcommand = {
   group: 'inspect',
@@ -82,23 +71,6 @@ async function inspectAll(
   const views: ClusterView[] = [];
   for (const object of objects) views.push(await inspectCluster(kube, object));
   return views;
-}
-
-/** Reads the pods, events and metrics of a cluster. Data that cannot be read is listed in the view's `hidden`. */
-export async function inspectCluster(kube: Kube, object: KubeObject): Promise<ClusterView> {
-  const { name, namespace = kube.namespace } = object.metadata;
-  const hidden: string[] = [];
-  const [pods, events] = await Promise.all([
-    listMemberPods(kube, namespace, name, hidden),
-    tryRead('events', hidden, () => kube.client.list('Event', namespace)),
-  ]);
-  return clusterView({
-    object,
-    pods: pods && new Map([...pods].map(([member, pod]) => [member, podView(pod)])),
-    metrics: await scrapeMembers(kube, pods ?? new Map(), hidden),
-    events: latestEvents(events?.items ?? [], name, Date.now()),
-    hidden,
-  });
 }
 
 const PAUSE_MS = 2000;

@@ -1,18 +1,10 @@
 /** `holdfast users`: prints the users of a cluster, their permissions and whether their passwords are applied. */
 import { TERMINAL_STYLES } from '#cli/colors.ts';
-import {
-  findCluster,
-  type Kube,
-  KUBE_OPTIONS,
-  oneCluster,
-  wantsJson,
-  withKube,
-  writeJson,
-} from '#cli/kube.ts';
+import { accessLines } from '#cli/format/access.ts';
+import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { EXIT, type Subcommand } from '#cli/subcommand.ts';
-import { accessLines, accessOf } from '#cli/words/access.ts';
-import { isNotFound } from '#kube/errors.ts';
-import { type KubeObject, stringAt } from '#kube/object.ts';
+import { findCluster } from '#management/kube.ts';
+import { readAccess } from '#management/users.ts';
 
 export const users: Subcommand = {
   group: 'inspect',
@@ -27,27 +19,10 @@ export const users: Subcommand = {
     const name = oneCluster('users', operands);
     const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
-      const cluster = await findCluster(kube, name);
-      const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
-      const isOpen = aclName === 'open-access';
-      const access = accessOf({
-        cluster,
-        aclName,
-        acl: isOpen ? null : await aclOf(kube, aclName),
-        users: isOpen ? [] : (await kube.client.list('User', kube.namespace)).items,
-      });
+      const access = await readAccess(kube, await findCluster(kube, name));
       if (asJson) writeJson(access);
       else process.stdout.write(`${accessLines(name, access, TERMINAL_STYLES).join('\n')}\n`);
       if (!access.inForce) process.exitCode = EXIT.failed;
     });
   },
 };
-
-async function aclOf({ client, namespace }: Kube, name: string): Promise<KubeObject | null> {
-  try {
-    return await client.get('ACL', namespace, name);
-  } catch (error) {
-    if (isNotFound(error)) return null;
-    throw error;
-  }
-}

@@ -1,8 +1,6 @@
 /** Computes the load of each shard from two scrapes of its members' metrics. */
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { MemberMetrics } from './metrics.ts';
-import { columns, type Styles } from './styles.ts';
-import { size } from './units.ts';
 
 export interface ShardLoad {
   readonly shard: string;
@@ -59,31 +57,4 @@ export function loadOf(
       slowestDisk: disks.toSorted((a, b) => b.syncMs - a.syncMs).at(0) ?? null,
     };
   });
-}
-
-const HEAD = [
-  'SHARD',
-  'PRIMARY',
-  'COMMANDS/S',
-  'MEMORY',
-  'LIMIT',
-  'KEYS',
-  'CONNECTIONS',
-  'SLOWEST DISK',
-];
-
-export function loadLines(load: readonly ShardLoad[], styles: Styles): string[] {
-  const rows = load.map((one) => [
-    one.shard,
-    one.primary === '' ? 'none' : one.primary,
-    String(one.commandsPerSecond),
-    size(one.memoryBytes),
-    one.maxmemoryBytes === 0 ? 'none' : size(one.maxmemoryBytes),
-    String(one.keys),
-    String(one.connections),
-    one.slowestDisk === null
-      ? ''
-      : `${one.slowestDisk.syncMs.toFixed(1)} ms  ${one.slowestDisk.member}`,
-  ]);
-  return columns([HEAD, ...rows], (cell, _, row) => (row === 0 ? styles.strong(cell) : cell));
 }

@@ -1,8 +1,8 @@
 /** Reads the pods of a cluster's members and their Prometheus metrics through the Kubernetes API. */
 import { APP_NAME, LABELS, METRICS_PORT } from '#api/names.ts';
-import { type MemberMetrics, parseMemberMetrics } from '#cli/words/metrics.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { type MemberMetrics, parseMemberMetrics } from '#management/model/metrics.ts';
 import { type Kube, tryRead } from './kube.ts';
 
 /** Returns the pods by member name. If they cannot be listed, returns null and adds the reason to `hidden`. */

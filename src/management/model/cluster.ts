@@ -93,7 +93,7 @@ export interface ClusterView {
 }
 
 /** The conditions that report a problem when they are `False`, most severe first. */
-const PROBLEMS = [
+export const PROBLEMS = [
   'Ready',
   'QuorumHealthy',
   'SlotsAssigned',
@@ -106,6 +106,18 @@ const PROBLEMS = [
 const ADVICE = ['StorageFits', 'ZoneSpread'];
 /** Reasons that are transient or expected, and therefore not problems. */
 const TRANSIENT_REASONS = new Set(['Applying', 'Issuing', 'Bootstrapping', 'IssuerNotSupported']);
+
+/** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
+export const WAIT_REASONS: ReadonlySet<string> = new Set([
+  'Applying',
+  'Bootstrapping',
+  'Creating',
+  'Issuing',
+  'Restoring',
+  'ShardUnavailable',
+  'ShardsWait',
+  'VoterMissing',
+]);
 
 /** A disk is nearly full if less than this fraction is free. */
 const NEARLY_FULL_FRACTION = 0.1;
@@ -198,7 +210,7 @@ function withoutSymptomRemedies(
     const isSymptom =
       finding.reason === 'Unreachable'
         ? stalled || podsExplain
-        : stalled && !isStalled(finding) && finding.remedy.startsWith('Wait');
+        : stalled && !isStalled(finding) && WAIT_REASONS.has(finding.reason);
     return isSymptom ? { ...finding, remedy: '' } : finding;
   });
 }

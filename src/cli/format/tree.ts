@@ -1,7 +1,7 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
-import type { ClusterView, Finding, MemberView } from './cluster.ts';
+import type { ClusterView, Finding, MemberView } from '#management/model/cluster.ts';
+import { ago, size } from '#management/model/units.ts';
 import { columns, type Styles } from './styles.ts';
-import { ago, size } from './units.ts';
 
 export interface TreeOptions {
   readonly styles: Styles;

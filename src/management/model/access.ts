@@ -1,6 +1,5 @@
 /** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
 import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
-import { columns, type Styles } from './styles.ts';
 
 export interface AccessObjects {
   readonly cluster: KubeObject;
@@ -83,18 +82,4 @@ function accessOfUser(user: KubeObject): UserAccess {
     ready: isReady,
     message: isReady ? '' : stringAt(ready, 'message') || 'not reconciled by the operator yet',
   };
-}
-
-export function accessLines(cluster: string, access: Access, styles: Styles): string[] {
-  const { acl, users, inForce, notes } = access;
-  const head = inForce ? styles.good('is applied') : styles.bad('is not fully applied');
-  const rows = users.map(({ name, may, passwords, ready, message }) => [
-    name,
-    ready ? 'ready' : may === 'off' && name === 'default' ? 'off' : 'not ready',
-    passwords,
-    ready ? may : message,
-  ]);
-  const table =
-    rows.length === 0 ? [] : columns([['USER', 'STATE', 'PASSWORDS', 'ACCESS'], ...rows]);
-  return [`${styles.strong(cluster)} ACL ${acl} ${head}`, ...table, ...notes];
 }

@@ -1,0 +1,33 @@
+/** Parses the JSON log lines of members and merges them by time. */
+import { isRecord } from '#kube/object.ts';
+
+export interface LogLine {
+  /** RFC 3339. A line without a time inherits that of the previous line, or '' if it is the first. */
+  readonly time: string;
+  readonly member: string;
+  readonly raw: string;
+  /** Null if the line is not a JSON object, such as a V8 stack trace. */
+  readonly fields: Readonly<Record<string, unknown>> | null;
+}
+
+/** @param before the time of the previous line, which is used if this line has none. */
+export function logLine(raw: string, member: string, before: string): LogLine {
+  let fields: Record<string, unknown> | null = null;
+  try {
+    const parsed: unknown = JSON.parse(raw);
+    if (isRecord(parsed)) fields = parsed;
+  } catch {
+    // The line is shown unchanged.
+  }
+  const time = fields?.['time'];
+  return { time: typeof time === 'string' ? time : before, member, raw, fields };
+}
+
+/** Merges logs by time. The sort is stable, so lines with equal times keep their order. */
+export function merged(logs: readonly (readonly LogLine[])[]): readonly LogLine[] {
+  return logs.flat().toSorted((one, other) => compare(one.time, other.time));
+}
+
+function compare(one: string, other: string): number {
+  return one < other ? -1 : one > other ? 1 : 0;
+}

@@ -1,0 +1,187 @@
+/**
+ * Requests a failover, restart, rebuild or immediate update by annotating the MemoryCluster with `<argument>@<token>`.
+ * The operator runs each request once and reports the result in `status.commands`.
+ */
+import type { COMMANDS } from '#api/names.ts';
+import { PATCH } from '#kube/client.ts';
+import { pathOf } from '#kube/kinds.ts';
+import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { ManagementError } from './errors.ts';
+import { findCluster, type Kube } from './kube.ts';
+
+const POLL_INTERVAL_MS = 500;
+const RESULT_TIMEOUT_MS = 120_000;
+/** The time allowed for each member after the operator has started the operation. */
+const MEMBER_TIMEOUT_MS = 600_000;
+
+/** Identifies a request in the status of its cluster. */
+export interface OperationRequest {
+  readonly cluster: string;
+  readonly name: (typeof COMMANDS)[number];
+  readonly token: string;
+}
+
+/** Validates a failover to `target`, which is a shard or a data member. Returns the shard's current primary. */
+export function checkFailover(cluster: KubeObject, target: string): string {
+  const { name } = cluster.metadata;
+  const shards = listAt(cluster, 'status', 'shards');
+  const shard = shards.find(
+    (one) => stringAt(one, 'name') === target || dataMembers(one).includes(target),
+  );
+  if (shard === undefined) {
+    const known = shards.flatMap((one) => [stringAt(one, 'name'), ...dataMembers(one)]);
+    throw new ManagementError(
+      'invalid-argument',
+      `${name} has no shard or data member ${target}; choose one of ${known.join(', ')}`,
+    );
+  }
+  const primary = stringAt(shard, 'primary');
+  if (target === primary)
+    throw new ManagementError('invalid-argument', `${target} is already the primary`);
+  if (dataMembers(shard).length < 2) {
+    throw new ManagementError(
+      'invalid-argument',
+      `shard ${stringAt(shard, 'name')} has no replica to promote: increase spec.numReplicasPerShard`,
+    );
+  }
+  return primary;
+}
+
+export async function requestFailover(
+  kube: Kube,
+  cluster: KubeObject,
+  target: string,
+): Promise<OperationRequest> {
+  checkFailover(cluster, target);
+  return await annotate(kube, cluster, 'failover', target);
+}
+
+/** Requests a restart of `members`, or of all members if it is empty. */
+export async function requestRestart(
+  kube: Kube,
+  cluster: KubeObject,
+  members: readonly string[],
+): Promise<OperationRequest> {
+  chooseMembers(cluster, members);
+  return await annotate(kube, cluster, 'restart', members.join(','));
+}
+
+/** Validates a rebuild and returns its consequences. It interrupts a shard that has no other data member. */
+export function checkRebuild(
+  cluster: KubeObject,
+  member: string,
+): { readonly interruptsShard: boolean; readonly deletesClaim: boolean } {
+  chooseMembers(cluster, [member]);
+  return {
+    interruptsShard: listAt(cluster, 'status', 'shards')
+      .map(dataMembers)
+      .some((data) => data.length === 1 && data[0] === member),
+    deletesClaim: stringAt(cluster, 'spec', 'storage', 'reclaimPolicy') === 'Delete',
+  };
+}
+
+export async function requestRebuild(
+  kube: Kube,
+  cluster: KubeObject,
+  member: string,
+): Promise<OperationRequest> {
+  checkRebuild(cluster, member);
+  return await annotate(kube, cluster, 'rebuild', member);
+}
+
+/** Requests that pending updates start without waiting for the maintenance window. */
+export function requestApplyNow(kube: Kube, cluster: KubeObject): Promise<OperationRequest> {
+  return annotate(kube, cluster, 'apply-now', '');
+}
+
+/** Validates the member names in `asked`. Returns all members if `asked` is empty. */
+export function chooseMembers(cluster: KubeObject, asked: readonly string[]): readonly string[] {
+  const known = listAt(cluster, 'status', 'shards').flatMap(memberNames);
+  const unknown = asked.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    throw new ManagementError(
+      'invalid-argument',
+      `${cluster.metadata.name} has no member ${unknown}; its members are ${known.join(', ')}`,
+    );
+  }
+  return known.filter((name) => asked.length === 0 || asked.includes(name));
+}
+
+function memberNames(holder: unknown): readonly string[] {
+  return listAt(holder, 'members').map((member) => stringAt(member, 'name'));
+}
+
+function dataMembers(shard: unknown): string[] {
+  return listAt(shard, 'members')
+    .filter((member) => stringAt(member, 'kind') === 'data')
+    .map((member) => stringAt(member, 'name'));
+}
+
+async function annotate(
+  kube: Kube,
+  cluster: KubeObject,
+  name: OperationRequest['name'],
+  argument: string,
+): Promise<OperationRequest> {
+  const { name: clusterName, namespace = kube.namespace } = cluster.metadata;
+  if (fieldAt(cluster, 'spec', 'paused') === true) {
+    throw new ManagementError(
+      'invalid-state',
+      `${clusterName} is paused, so the operator ignores requests: set spec.paused to false`,
+    );
+  }
+  const token = Date.now().toString(36);
+  await kube.client.request({
+    method: 'PATCH',
+    path: pathOf('MemoryCluster', namespace, clusterName),
+    contentType: PATCH.merge,
+    body: { metadata: { annotations: { [`holdfast.dev/${name}`]: `${argument}@${token}` } } },
+  });
+  return { cluster: clusterName, name, token };
+}
+
+/**
+ * Waits for a restart or a rebuild, and throws unless it succeeds.
+ *
+ * @param onProgress receives the members that are not back yet, and finally an empty list.
+ */
+export async function waitForMembers(
+  kube: Kube,
+  request: OperationRequest,
+  onProgress?: (left: readonly string[]) => void,
+): Promise<void> {
+  const result = stringAt(await waitForOperation(kube, request, onProgress), 'result');
+  if (result !== 'Done') throw new ManagementError('failed', result);
+  onProgress?.([]);
+}
+
+/** Polls the cluster until the operator reports a result. Returns that entry of `status.commands`. */
+export async function waitForOperation(
+  kube: Kube,
+  { cluster, name, token }: OperationRequest,
+  onProgress?: (left: readonly string[]) => void,
+): Promise<unknown> {
+  const isRequested = (one: unknown): boolean =>
+    stringAt(one, 'name') === name && stringAt(one, 'token') === token;
+  let untilMs = performance.now() + RESULT_TIMEOUT_MS;
+  let leftCount = 0;
+  while (performance.now() < untilMs) {
+    const object = await findCluster(kube, cluster);
+    const run = listAt(object, 'status', 'commands').find(isRequested);
+    if (run !== undefined) return run;
+    const left = memberNames(listAt(object, 'status', 'runningCommands').find(isRequested));
+    if (left.length > 0 && left.length !== leftCount) {
+      leftCount = left.length;
+      untilMs = performance.now() + MEMBER_TIMEOUT_MS;
+      onProgress?.(left);
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+  }
+  throw new ManagementError(
+    'timeout',
+    leftCount > 0
+      ? `no member of ${cluster} came back within ${MEMBER_TIMEOUT_MS / 60_000} minutes, but the ${name} continues`
+      : `the operator reported no result within ${RESULT_TIMEOUT_MS / 60_000} minutes: check that it is running`,
+    cluster,
+  );
+}

@@ -1,0 +1,91 @@
+/** Collects the objects, events, logs and metrics of a cluster for a support report, with secrets redacted. */
+import { connectionSecretName, LABELS } from '#api/names.ts';
+import type { KindName } from '#kube/kinds.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { ClusterView } from '#management/model/cluster.ts';
+import { concerns } from '#management/model/events.ts';
+import { Redactor } from '#management/model/redact.ts';
+import type { ArchivedFile } from '#management/model/tar.ts';
+import { type Kube, tryRead } from './kube.ts';
+import { listMemberPods, metricsText } from './members.ts';
+import { inspectCluster } from './status.ts';
+
+/** The kinds that are selected by the cluster label. */
+const LABELED_KINDS: readonly KindName[] = [
+  'StatefulSet',
+  'Pod',
+  'PersistentVolumeClaim',
+  'Service',
+  'ConfigMap',
+  'PodDisruptionBudget',
+  'NetworkPolicy',
+  'Job',
+];
+const HOLDFAST_API: readonly KindName[] = ['User', 'ACL', 'Snapshot'];
+const LOG_LINES = 5000;
+
+/**
+ * Returns the files of the report, and in `hidden` the data that could not be read.
+ *
+ * @param formatStatus renders the cluster view for `status.txt`.
+ */
+export async function collectReport(
+  kube: Kube,
+  cluster: KubeObject,
+  formatStatus: (view: ClusterView) => string,
+): Promise<{ readonly files: readonly ArchivedFile[]; readonly hidden: readonly string[] }> {
+  const hidden: string[] = [];
+  const { client, namespace } = kube;
+  const { name } = cluster.metadata;
+  const list = async (kind: KindName, labelSelector = ''): Promise<readonly KubeObject[]> =>
+    (await tryRead(kind, hidden, () => client.list(kind, namespace, { labelSelector })))?.items ??
+    [];
+  const secrets = await list('Secret');
+  const redactor = new Redactor(secrets.flatMap((secret) => valuesOf(secret, name)));
+  const files: ArchivedFile[] = [];
+  const add = (path: string, text: string): void => {
+    files.push({ path: `${name}-report/${path}`, text: redactor.text(text) });
+  };
+  const addObjects = (objects: readonly KubeObject[]): void => {
+    for (const object of objects) {
+      const text = JSON.stringify(redactor.object(object), null, 2);
+      add(`objects/${object.kind}/${object.metadata.name}.json`, `${text}\n`);
+    }
+  };
+  add('status.txt', formatStatus(await inspectCluster(kube, cluster)));
+  addObjects([cluster]);
+  for (const kind of HOLDFAST_API) addObjects(await list(kind));
+  for (const kind of LABELED_KINDS) addObjects(await list(kind, `${LABELS.cluster}=${name}`));
+  addObjects(secrets.filter((secret) => secret.metadata.labels?.[LABELS.cluster] === name));
+  const events = (await list('Event')).filter((event) => concerns(event, name));
+  add(
+    'events.json',
+    `${JSON.stringify(
+      events.map((event) => redactor.object(event)),
+      null,
+      2,
+    )}\n`,
+  );
+  for (const [member, pod] of (await listMemberPods(kube, namespace, name, hidden)) ?? []) {
+    const log = await tryRead(`log of ${member}`, hidden, () =>
+      client.log(namespace, pod.metadata.name, LOG_LINES),
+    );
+    if (log !== null) add(`logs/${member}.log`, log);
+    const metrics = await tryRead(`metrics of ${member}`, hidden, () =>
+      metricsText(kube, pod.metadata),
+    );
+    if (metrics !== null) add(`metrics/${member}.txt`, metrics);
+  }
+  if (hidden.length > 0) add('not-there.txt', `${hidden.join('\n')}\n`);
+  return { files, hidden };
+}
+
+/** Returns the values of a Secret to redact. Connection details and certificates are public, so they are excluded. */
+function valuesOf(secret: KubeObject, cluster: string): string[] {
+  if (secret.metadata.name === connectionSecretName(cluster)) return [];
+  const data = secret['data'];
+  return Object.entries(typeof data === 'object' && data !== null ? data : {}).flatMap(
+    ([key, value]) =>
+      key.endsWith('.crt') ? [] : [Buffer.from(String(value), 'base64').toString('utf8')],
+  );
+}

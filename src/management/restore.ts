@@ -1,0 +1,127 @@
+/**
+ * Plans a new cluster that starts from a Snapshot. The ACL is copied from a cluster or named explicitly; it never
+ * defaults to open access.
+ */
+import { API_VERSION } from '#api/kinds.ts';
+import { LABELS } from '#api/names.ts';
+import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { inheritance } from '#management/model/inheritance.ts';
+import { whyNotRestorable } from '#management/model/progress.ts';
+import { ManagementError } from './errors.ts';
+import { findCluster, type Kube, listClusters, nameTaken, tryRead } from './kube.ts';
+
+const MAX_SUGGESTIONS = 10;
+
+export interface RestoreRequest {
+  readonly snapshotName: string;
+  /** The name of the new cluster. */
+  readonly name: string;
+  readonly expiry: 'keep' | 'shift';
+  /** The cluster whose spec is copied. The default is the cluster that was backed up. */
+  readonly like?: string;
+  readonly aclName?: string;
+  readonly numShards?: number;
+  readonly numReplicasPerShard?: number;
+}
+
+export interface RestorePlan {
+  /** The validated MemoryCluster. Pass it to `createNew` to start the restore. */
+  readonly cluster: KubeObject;
+  /** Describes the origin of the spec, such as `the spec of shop`. */
+  readonly note: string;
+}
+
+/** Validates the request and builds the MemoryCluster. It writes nothing. */
+export async function planRestore(kube: Kube, request: RestoreRequest): Promise<RestorePlan> {
+  const { snapshotName, name, expiry, like: _, ...overrides } = request;
+  // The operator would treat an empty name as the open default.
+  if (request.aclName === '')
+    throw new ManagementError('invalid-argument', 'the ACL name must not be empty');
+  const clusters = await listClusters(kube, kube.namespace);
+  const snapshot = await findSnapshot(kube, snapshotName);
+  // This also applies to a dry run: applying its manifest would modify the existing cluster.
+  const taken = clusters.find(({ metadata }) => metadata.name === name);
+  if (taken !== undefined) throw nameTaken('MemoryCluster', name);
+  const { spec, note } = await baseSpec(kube, snapshot, clusters, request);
+  const cluster = {
+    apiVersion: API_VERSION,
+    kind: 'MemoryCluster',
+    metadata: { name, namespace: kube.namespace },
+    spec: { ...spec, ...overrides, restoreFrom: { snapshotName, expiry } },
+  };
+  const parsed = parseManifest('MemoryCluster', cluster, { unknownFields: 'ignore' });
+  if (!parsed.ok) throw new ManagementError('invalid-spec', describeErrors(parsed.errors));
+  await refuseOldClaims(kube, name);
+  return { cluster, note };
+}
+
+async function findSnapshot({ client, namespace }: Kube, name: string): Promise<KubeObject> {
+  const { items } = await client.list('Snapshot', namespace);
+  const found = items.find(({ metadata }) => metadata.name === name);
+  if (found === undefined) {
+    const timeOf = (one: KubeObject): string => stringAt(one, 'status', 'completedAt');
+    const newest = items
+      .filter((one) => whyNotRestorable(one) === null)
+      .toSorted((one, other) => timeOf(other).localeCompare(timeOf(one)))
+      .slice(0, MAX_SUGGESTIONS)
+      .map(({ metadata }) => metadata.name);
+    const hint =
+      newest.length > 0
+        ? `newest Snapshots: ${newest.join(', ')}`
+        : 'the namespace has no complete Snapshots';
+    const message = `Snapshot ${name} not found in namespace ${namespace}; ${hint}`;
+    throw new ManagementError('not-found', message);
+  }
+  const why = whyNotRestorable(found);
+  if (why !== null) throw new ManagementError('invalid-state', `Snapshot ${name} ${why}`);
+  return found;
+}
+
+/** Returns the spec that the overrides are applied to, and a phrase that describes its origin. */
+async function baseSpec(
+  kube: Kube,
+  snapshot: KubeObject,
+  clusters: readonly KubeObject[],
+  { like, aclName }: RestoreRequest,
+): Promise<{ readonly spec: object; readonly note: string }> {
+  // Match by ID, because a newer cluster with the same name may admit different users.
+  const [origin, clusterId] = stringAt(snapshot, 'status', 'manifest').split('/');
+  const model =
+    like === undefined
+      ? clusters.find((one) => stringAt(one, 'status', 'clusterId') === clusterId)
+      : await findCluster(kube, like);
+  if (model !== undefined) {
+    const { spec, leftOut } = inheritance(model['spec']);
+    const without = leftOut.length === 0 ? '' : `, without ${leftOut.join(', ')}`;
+    return { spec, note: `the spec of ${model.metadata.name}${without}` };
+  }
+  if (aclName === undefined) {
+    const hasSuccessor = clusters.some(({ metadata }) => metadata.name === origin);
+    const successor = hasSuccessor
+      ? ' (the current cluster with that name is a different one)'
+      : '';
+    throw new ManagementError(
+      'acl-required',
+      `the source cluster ${origin} no longer exists${successor}, and a backup contains no users`,
+    );
+  }
+  return {
+    spec: { numShards: listAt(snapshot, 'status', 'shards').length },
+    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no encryption at rest, no nightly backups`,
+  };
+}
+
+/** A cluster never starts on another cluster's claims. If they cannot be listed here, the operator reports them. */
+async function refuseOldClaims({ client, namespace }: Kube, name: string): Promise<void> {
+  const labelSelector = `${LABELS.cluster}=${name},!${LABELS.retired}`;
+  const claims = await tryRead('claims', [], () =>
+    client.list('PersistentVolumeClaim', namespace, { labelSelector }),
+  );
+  if (claims === null || claims.items.length === 0) return;
+  throw new ManagementError(
+    'already-exists',
+    `volumes of a previous cluster ${name} still exist and may hold newer data than the backup: choose another name. ` +
+      `To list them: kubectl get pvc -n ${namespace} -l ${LABELS.cluster}=${name}`,
+  );
+}

@@ -1,0 +1,25 @@
+/** Reads the ACL and the Users of a cluster. */
+import { isNotFound } from '#kube/errors.ts';
+import { type KubeObject, stringAt } from '#kube/object.ts';
+import { type Access, accessOf } from '#management/model/access.ts';
+import type { Kube } from './kube.ts';
+
+export async function readAccess(kube: Kube, cluster: KubeObject): Promise<Access> {
+  const aclName = stringAt(cluster, 'spec', 'aclName') || 'open-access';
+  const isOpen = aclName === 'open-access';
+  return accessOf({
+    cluster,
+    aclName,
+    acl: isOpen ? null : await aclOf(kube, aclName),
+    users: isOpen ? [] : (await kube.client.list('User', kube.namespace)).items,
+  });
+}
+
+async function aclOf({ client, namespace }: Kube, name: string): Promise<KubeObject | null> {
+  try {
+    return await client.get('ACL', namespace, name);
+  } catch (error) {
+    if (isNotFound(error)) return null;
+    throw error;
+  }
+}
