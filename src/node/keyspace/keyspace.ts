@@ -30,13 +30,12 @@ import {
   TIMED_HASH_MASK,
   TYPE_HASH,
   TYPE_LIST,
-  TYPE_MASK,
   TYPE_NAMES,
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STRING,
-  type ValueType,
 } from './record.ts';
+import { typeOfRecord } from './records.ts';
 import { copy, rename } from './renaming.ts';
 import type { RdbForm } from './types/declaration.ts';
 import { DECLARATIONS } from './types/declarations.ts';
@@ -552,7 +551,7 @@ export class Keyspace extends KeyspaceCore {
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
     this.#head = head;
     this.expiresAtMs = place === 0 ? 0 : index.heap.timeAt(place - 1);
-    const type = (head & TYPE_MASK) as ValueType;
+    const type = typeOfRecord(arena, record, head);
     if (type === TYPE_STRING) {
       this.value.set(arena.bytes[chunk], arena.views[chunk], valueAt, valueAt + words[at + 3]);
       return 'string';

@@ -9,10 +9,13 @@
  * A type may have more words of four bytes after the root (`extraWords` of its declaration in `types`): that of a list
  * is how long the listpack would be that Redis keeps such a list in, which decides how OBJECT ENCODING names it. The
  * last access is in seconds, modulo 2^24.
+ *
+ * The record of an extended type has the tag 7, and the last byte of its value is the type number.
  */
+import { invariant } from '#base/invariant.ts';
 /**
- * The types of values. The numbers are in records, snapshots and digests for good, and have three bits. A new type
- * begins here: what has to know every type is a table or a switch over these that does not compile without it.
+ * The value types. Their numbers are permanent, because snapshots and digests contain them. Numbers 1 to 6 are stored
+ * as the three-bit type tag. Every further type is an extended type and takes a number from 8 to 127.
  */
 export const VALUE_TYPES = { string: 1, hash: 2, list: 3, set: 4, zset: 5, stream: 6 } as const;
 
@@ -33,10 +36,30 @@ export const TYPE_SET = VALUE_TYPES.set;
 export const TYPE_SORTED_SET = VALUE_TYPES.zset;
 export const TYPE_STREAM = VALUE_TYPES.stream;
 
+/** The type tag that all extended types share. It is not the number of a type. */
+export const EXTENDED_TAG = 7;
+/** Digests use 128 for function libraries. */
+const LARGEST_TYPE = 127;
+
+/** Inverts a table of type numbers. Throws if a number is reserved, out of range or used twice. */
+export function namesByNumber(types: Readonly<Record<string, number>>): Record<number, string> {
+  const names: Record<number, string> = {};
+  for (const [name, type] of Object.entries(types)) {
+    invariant(type !== EXTENDED_TAG, `type ${name} does not use the tag of extended types`);
+    invariant(type >= 1 && type <= LARGEST_TYPE, `the number of type ${name} is in range`);
+    invariant(!(type in names), `the number of type ${name} is unique`);
+    names[type] = name;
+  }
+  return names;
+}
+
 /** By the numbers above. */
-export const TYPE_NAMES = Object.fromEntries(
-  Object.entries(VALUE_TYPES).map(([name, type]) => [type, name]),
-) as Readonly<Record<ValueType, TypeName>>;
+export const TYPE_NAMES = namesByNumber(VALUE_TYPES) as Readonly<Record<ValueType, TypeName>>;
+
+/** The three bits that represent a type in a record and in a snapshot op. */
+export function tagOf(type: number): number {
+  return type < EXTENDED_TAG ? type : EXTENDED_TAG;
+}
 
 /** Is this number, which somebody else has written, that of a type? */
 export function isValueType(type: number): type is ValueType {

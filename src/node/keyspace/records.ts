@@ -9,6 +9,7 @@ import {
   CURSOR_AT,
   ENCODING_MASK,
   ENCODING_SHIFT,
+  EXTENDED_TAG,
   FIELD_TIME_AT,
   HEADER_BYTES,
   KEY_TIME_AT,
@@ -19,6 +20,20 @@ import {
   TYPE_MASK,
   type ValueType,
 } from './record.ts';
+
+/** The type of a record whose first word is `head`. */
+export function typeOfRecord(arena: Arena, record: number, head: number): ValueType {
+  const tag = head & TYPE_MASK;
+  if (tag !== EXTENDED_TAG) return tag as ValueType;
+  return arena.bytes[record >>> CHUNK_SHIFT][lastByteOf(arena, record)] as ValueType;
+}
+
+/** Position of the last byte of a record's value in its chunk. */
+function lastByteOf(arena: Arena, record: number): number {
+  const words = arena.words[record >>> CHUNK_SHIFT];
+  const at = (record & UNIT_MASK) << 1;
+  return (at << 2) + HEADER_BYTES + words[at + 2] + words[at + 3] - 1;
+}
 
 export class Records {
   readonly #arena: Arena;
@@ -56,7 +71,12 @@ export class Records {
 
   typeOf(record: number): ValueType {
     const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
-    return (head & TYPE_MASK) as ValueType;
+    return typeOfRecord(this.#arena, record, head);
+  }
+
+  /** Stores the number of an extended type in its new record. */
+  setExtendedTypeOf(record: number, type: ValueType): void {
+    this.#arena.bytes[record >>> CHUNK_SHIFT][lastByteOf(this.#arena, record)] = type;
   }
 
   encodingOf(record: number): number {

@@ -34,11 +34,13 @@ import {
   ENCODING_SHIFT,
   ENCODING_TIMED,
   EPOCH_SHIFT,
+  EXTENDED_TAG,
   FIELD_TIME_AT,
   HEADER_BYTES,
   KEY_TIME_AT,
   PREFIX_BYTES,
   ROOT_BYTES,
+  tagOf,
   TIMED_BYTES,
   TYPE_HASH,
   type ValueType,
@@ -286,7 +288,9 @@ export class Store implements TypeStore {
     const { extraWords } = DECLARATIONS[type];
     const isTimed = type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
     const valueBytes = isTimed ? TIMED_BYTES : ROOT_BYTES * (1 + extraWords.length);
-    const record = this.makeRecord(key, start, end, type, encoding, valueBytes, 0);
+    const typeBytes = tagOf(type) === EXTENDED_TAG ? 1 : 0;
+    const record = this.makeRecord(key, start, end, type, encoding, valueBytes + typeBytes, 0);
+    if (typeBytes > 0) this.records.setExtendedTypeOf(record, type);
     this.records.setRootOf(record, root);
     if (isTimed) this.records.clearTimes(record);
     for (let i = 0; i < extraWords.length; i++) {
@@ -306,7 +310,7 @@ export class Store implements TypeStore {
     room: number,
   ): number {
     const head =
-      type |
+      tagOf(type) |
       (encoding << ENCODING_SHIFT) |
       (this.walk.epoch << EPOCH_SHIFT) |
       this.accessTimes.fresh;

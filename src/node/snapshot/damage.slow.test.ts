@@ -181,7 +181,12 @@ test('an op that says what cannot be is refused', () => {
   const op = (...bytes: number[]): string | null => faultOf(forged([new Uint8Array(bytes)]));
   const key = [0, 0, 0, 1, 0x6b];
   expect(op(0)).toBe('an unknown type');
-  expect(op(7, ...key)).toBe('an unknown type');
+  expect(op(7, ...key, 8, 1, 0)).toBe(
+    'extended type 8, which requires a newer version of Holdfast',
+  );
+  expect(op(7, ...key, 1, 0)).toBe('an extended type with the invalid number 1');
+  expect(op(7, ...key, 7, 0)).toBe('an extended type with the invalid number 7');
+  expect(op(7, ...key)).toBe('a value without its end');
   expect(op(1 | (3 << 3), ...key, 0)).toBe('an unknown encoding');
   expect(op(1 | (1 << 5), 0, 0, 0, 0, 0, 0, 0, 0, ...key, 0)).toBe('no expiry');
   expect(op(1, ...key, 5, 1)).toBe('a value without its end');

@@ -16,8 +16,10 @@ import {
 import {
   CHUNK_BYTES,
   type CollectionType,
+  EXTENDED_TAG,
   isValueType,
   LONGEST_BYTES,
+  tagOf,
   TYPE_STRING,
   type ValueType,
 } from '#node/keyspace/record.ts';
@@ -204,12 +206,11 @@ export class OpReader implements ElementSource, ElementTaker {
   #record(op: number, byte: number): void {
     const head = this.#head;
     const key = this.key;
-    const type = byte & TYPE_MASK;
-    if (!isValueType(type)) this.#corrupt('an unknown type');
-    head.type = type;
+    const tag = byte & TYPE_MASK;
+    if (tag !== EXTENDED_TAG && !isValueType(tag)) this.#corrupt('an unknown type');
     head.encoding = (byte >>> ENCODING_SHIFT) & ENCODING_MASK;
     head.expiresAtMs = 0;
-    if (head.encoding > DECLARATIONS[type].largestEncoding) this.#corrupt('an unknown encoding');
+
     if ((byte & EXPIRES) !== 0) {
       head.expiresAtMs = this.float64();
       if (!Number.isFinite(head.expiresAtMs) || head.expiresAtMs === 0) this.#corrupt('no expiry');
@@ -217,12 +218,25 @@ export class OpReader implements ElementSource, ElementTaker {
     const at = this.#skip(3);
     head.accessedAt24 = this.#view.getUint16(at, true) | (this.#bytes[at + 2] << 16);
     this.#range(key);
+    const type = tag === EXTENDED_TAG ? this.#extendedType() : tag;
+    head.type = type;
+    if (head.encoding > DECLARATIONS[type].largestEncoding) this.#corrupt('an unknown encoding');
     this.#select(this.wants?.(key) ?? true);
     this.records++;
     this.content.begin(head.type, head.expiresAtMs, key);
     if (op === OP_OPEN) this.#beginParts();
     else if (op === OP_WHOLE && type === TYPE_STRING) this.addString(this.first());
     else if (type !== TYPE_STRING) this.#collection(type);
+  }
+
+  /** Reads the type number that follows the key of an extended type. */
+  #extendedType(): ValueType {
+    const type = this.#bytes[this.#skip(1)];
+    if (type <= EXTENDED_TAG) this.#corrupt(`an extended type with the invalid number ${type}`);
+    if (!isValueType(type)) {
+      this.#corrupt(`extended type ${type}, which requires a newer version of Holdfast`);
+    }
+    return type;
   }
 
   #select(isWanted: boolean): void {
@@ -280,7 +294,7 @@ export class OpReader implements ElementSource, ElementTaker {
   #part(number: number): void {
     const id = this.#leb128();
     const value = this.#open.get(id);
-    if (value === undefined || value.type !== number) this.#corrupt('a part of nothing');
+    if (value === undefined || tagOf(value.type) !== number) this.#corrupt('a part of nothing');
     const { type } = value;
     this.#select(value.isWanted);
     this.number = id;

@@ -5,12 +5,12 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ContentDigest } from '#node/keyspace/digest/content-digest.ts';
-import { TYPE_STRING } from '#node/keyspace/record.ts';
+import { EXTENDED_TAG, tagOf, TYPE_STRING } from '#node/keyspace/record.ts';
 import type { RecordReader } from '#node/keyspace/transfer/record-reader.ts';
 import type { RecordHead } from '#node/keyspace/transfer/record-visitor.ts';
-import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
-import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
 import type { LargeValue, WalkVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
+import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import type { ElementTaker } from '#node/keyspace/types/element-visitor.ts';
 import type { BlockWriter } from './block-writer.ts';
 import {
   ENCODING_SHIFT,
@@ -24,8 +24,8 @@ import {
   OP_WHOLE,
 } from './format.ts';
 
-/** Op, expiry, last access, length of the key. */
-const MOST_RECORD_BYTES = 1 + 8 + 3 + 8;
+/** Op, expiry, last access, length of the key, number of an extended type. */
+const MOST_RECORD_BYTES = 1 + 8 + 3 + 7 + 1;
 /** Op, id, index, count. */
 const MOST_PART_BYTES = 1 + 8 + 8 + 2;
 /** Of an element besides its bytes: two lengths, or a score and a length (11 bytes), and what rule S12 asks for. */
@@ -183,10 +183,11 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     if (isLong(key)) this.#pieces(key);
     out.room(MOST_RECORD_BYTES + inlineBytes(key) + room);
     const expires = expiresAtMs === 0 ? 0 : EXPIRES;
-    out.uint8((op << OP_SHIFT) | expires | (record.encoding << ENCODING_SHIFT) | type);
+    out.uint8((op << OP_SHIFT) | expires | (record.encoding << ENCODING_SHIFT) | tagOf(type));
     if (expires !== 0) out.float64(expiresAtMs);
     out.uint24(record.accessedAt24);
     this.#range(key);
+    if (tagOf(type) === EXTENDED_TAG) out.uint8(type);
   }
 
   #roomFor(value: LargeValue, range: ByteRange, index: number): void {
@@ -210,7 +211,7 @@ export class RecordWriter implements WalkVisitor, ElementTaker {
     }
     this.#endPart();
     out.room(MOST_PART_BYTES + need);
-    out.uint8((OP_PART << OP_SHIFT) | value.type);
+    out.uint8((OP_PART << OP_SHIFT) | tagOf(value.type));
     out.leb128(value.number);
     if (indexed) out.leb128(index);
     this.#countAt = out.at;

@@ -6,18 +6,13 @@
  */
 import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
 import type { Table } from '#node/data/table.ts';
-import type { ExpiryHeap } from './expiry-heap.ts';
-import {
-  type CollectionType,
-  HEADER_BYTES,
-  TYPE_MASK,
-  TYPE_STRING,
-  type ValueType,
-} from '#node/keyspace/record.ts';
+import type { DroppedPart, KeptReceiver } from '#node/keyspace/effects/undo-log.ts';
+import { type CollectionType, HEADER_BYTES, TYPE_STRING } from '#node/keyspace/record.ts';
+import { typeOfRecord } from '#node/keyspace/records.ts';
 import { TABLE_ROOT_BYTES } from '#node/keyspace/slot-index.ts';
 import type { LargeValues } from '#node/keyspace/transfer/large-values.ts';
-import type { DroppedPart, KeptReceiver } from '#node/keyspace/effects/undo-log.ts';
 import type { Values } from '#node/keyspace/values.ts';
+import type { ExpiryHeap } from './expiry-heap.ts';
 
 /** A collection of no more elements is freed at once. */
 const FREED_AT_ONCE = 64;
@@ -197,7 +192,7 @@ export class Discards implements KeptReceiver {
     const at = (record & UNIT_MASK) << 1;
     const place = words[at + 1];
     if (place !== 0 && this.#heap !== null) this.#heap.remove(place - 1);
-    const type = (words[at] & TYPE_MASK) as ValueType;
+    const type = typeOfRecord(this.#arena, record, words[at]);
     if (type === TYPE_STRING) return;
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
     this.releaseCollection(type, this.#arena.views[chunk].getInt32(valueAt, true));

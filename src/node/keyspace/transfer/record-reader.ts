@@ -14,10 +14,10 @@ import {
   TIME_SHIFT,
   TIMED_HASH,
   TIMED_HASH_MASK,
-  TYPE_MASK,
   TYPE_STRING,
   type ValueType,
 } from '#node/keyspace/record.ts';
+import { typeOfRecord } from '#node/keyspace/records.ts';
 import type { Values } from '#node/keyspace/values.ts';
 
 export class RecordReader {
@@ -50,7 +50,7 @@ export class RecordReader {
     const place = words[chunk][at + 1];
     const start = (at << 2) + HEADER_BYTES;
     const keyEnd = start + words[chunk][at + 2];
-    this.type = (head & TYPE_MASK) as ValueType;
+    this.type = typeOfRecord(this.#arena, record, head);
     this.encoding = (head >>> ENCODING_SHIFT) & ENCODING_MASK;
     this.accessedAt24 = head >>> TIME_SHIFT;
     this.expiresAtMs = place === 0 ? 0 : heap.timeAt(place - 1);
