@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
+import { addLabels, registerLabelsType } from '#node/keyspace/testing/example-type.ts';
 import { addEntry, idAt, makePending } from '#node/keyspace/testing/stream-model.ts';
 import { drawSamples, payloadOf, sealed, string } from '#node/rdb/testing/forms.ts';
 import { RDB_TYPE } from '#node/rdb/value-types.ts';
@@ -157,4 +158,19 @@ test('payloads of every form and damage: a replica has what the primary has, and
     expect(engine.keyspace.undo(1)).toBe(true);
     expect([seed, engine.keyspace.digest()]).toEqual([seed, before]);
   }
+});
+
+test('DUMP refuses a type that has no RDB form, which other generic commands accept', () => {
+  onTestFinished(registerLabelsType());
+  const engine = new Engine();
+  addLabels(engine.keyspace, 'k', 'a', 3);
+  expect(engine.call('DUMP', 'k')).toBe(
+    '-ERR DUMP cannot serialize a value of type labels: the RDB format does not support it\r\n',
+  );
+  expect(engine.call('COPY', 'k', '{k}copy')).toBe(':1\r\n');
+  expect(engine.call('RENAME', '{k}copy', '{k}new')).toBe('+OK\r\n');
+  expect(engine.call('TYPE', '{k}new')).toBe('+labels\r\n');
+  expect(engine.call('OBJECT', 'ENCODING', 'k')).toBe('$6\r\nlabels\r\n');
+  expect(engine.call('MEMORY', 'USAGE', 'k')).toMatch(/^:\d+/);
+  expect(engine.call('GET', 'k')).toMatch(/^-WRONGTYPE/);
 });
