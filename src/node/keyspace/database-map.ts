@@ -13,12 +13,17 @@ import type { Strings } from './types/string/api.ts';
 
 const NAME = prefixOf(0);
 
+type DatabaseMapStore = Pick<
+  Store,
+  'admitted' | 'arena' | 'awaitedBatch' | 'events' | 'hazards' | 'index' | 'table' | 'watches'
+>;
+
 export class Places {
-  readonly #store: Store;
+  readonly #store: DatabaseMapStore;
   readonly #strings: Strings;
   readonly #hash: number;
 
-  constructor(store: Store, strings: Strings) {
+  constructor(store: DatabaseMapStore, strings: Strings) {
     this.#store = store;
     this.#strings = strings;
     this.#hash = store.table.hashOf(NAME, 0, NAME.length);

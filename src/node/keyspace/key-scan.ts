@@ -9,12 +9,14 @@ import type { Store } from './store.ts';
 const SLOT_SPAN = 2 ** 32;
 const KEYS_FOR_MEAN = 1000;
 
+type KeyScanStore = Pick<Store, 'arena' | 'expiryOf' | 'index' | 'table'>;
+
 export class KeyWalks {
   /** Records that the last step found, and the slots they are in. */
   records = new Int32Array(64);
   slots = new Int32Array(64);
   count = 0;
-  readonly #store: Store;
+  readonly #store: KeyScanStore;
   #slot = 0;
   readonly #collect = (record: number): void => {
     if (this.count === this.records.length) this.#grow();
@@ -22,7 +24,7 @@ export class KeyWalks {
     this.slots[this.count++] = this.#slot;
   };
 
-  constructor(store: Store) {
+  constructor(store: KeyScanStore) {
     this.#store = store;
   }
 

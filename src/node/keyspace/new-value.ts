@@ -15,14 +15,14 @@ import {
   type TypeName,
   VALUE_TYPES,
 } from './record.ts';
-import type { Store } from './store.ts';
 import { DECLARATIONS } from './types/declarations.ts';
 import type { Strings } from './types/string/api.ts';
+import type { TypeStore } from './types/type-store.ts';
 import type { ValueBuilder } from './types/value-builder.ts';
 
 /** Who would add an element that is there already is told so, and discards the value. */
 export class NewValue {
-  readonly #store: Store;
+  readonly #store: TypeStore;
   readonly #strings: Strings;
   readonly #key = new ByteRange();
   #string: ByteRange | null = null;
@@ -30,7 +30,7 @@ export class NewValue {
   /** Null while there is no collection. */
   #builder: ValueBuilder | null = null;
 
-  constructor(store: Store, strings: Strings) {
+  constructor(store: TypeStore, strings: Strings) {
     this.#store = store;
     this.#strings = strings;
   }

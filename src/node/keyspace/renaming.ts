@@ -6,9 +6,34 @@ import { EFFECT } from './effects/effects.ts';
 import { HEADER_BYTES, KEY_TIME_AT, TYPE_STRING } from './record.ts';
 import type { Store } from './store.ts';
 
+type RenamingStore = Pick<
+  Store,
+  | 'accessTimes'
+  | 'admitted'
+  | 'arena'
+  | 'beforeChange'
+  | 'changedKey'
+  | 'discards'
+  | 'encoding'
+  | 'expiryOf'
+  | 'insert'
+  | 'keepAbsence'
+  | 'keeping'
+  | 'locate'
+  | 'makeRecord'
+  | 'record'
+  | 'recorder'
+  | 'records'
+  | 'removeLocated'
+  | 'setExpiry'
+  | 'takeOut'
+  | 'undo'
+  | 'values'
+>;
+
 /** Gives a key, which is there, another name, with value and expiry; what has that name goes. */
 export function rename(
-  store: Store,
+  store: RenamingStore,
   from: Uint8Array,
   fromStart: number,
   fromEnd: number,
@@ -43,7 +68,7 @@ export function rename(
 
 /** Gives another name a copy of value and expiry of a key, which is there; what has that name goes. */
 export function copy(
-  store: Store,
+  store: RenamingStore,
   from: Uint8Array,
   fromStart: number,
   fromEnd: number,
@@ -69,7 +94,13 @@ export function copy(
 }
 
 /** Puts a record with the type, encoding and value bytes of `old` under the key located last, not there yet. */
-function insertLike(store: Store, old: number, key: Uint8Array, start: number, end: number): void {
+function insertLike(
+  store: RenamingStore,
+  old: number,
+  key: Uint8Array,
+  start: number,
+  end: number,
+): void {
   const { arena } = store;
   const words = arena.words[old >>> CHUNK_SHIFT];
   const at = (old & UNIT_MASK) << 1;

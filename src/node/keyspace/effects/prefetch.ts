@@ -4,15 +4,17 @@
  * to effect, but reads no more of each than its key.
  */
 import { LebReader } from '#base/leb.ts';
-import { EFFECT, isEffect, skipOperands } from './effects.ts';
 import { MOST_KEYS_AHEAD } from '#node/keyspace/prefetch.ts';
 import type { Store } from '#node/keyspace/store.ts';
+import { EFFECT, isEffect, skipOperands } from './effects.ts';
+
+type PrefetchStore = Pick<Store, 'ahead' | 'index'>;
 
 export class EffectsAhead {
-  readonly #store: Store;
+  readonly #store: PrefetchStore;
   readonly #reader = new LebReader();
 
-  constructor(store: Store) {
+  constructor(store: PrefetchStore) {
     this.#store = store;
   }
 

@@ -4,13 +4,18 @@
  */
 import type { Store } from '#node/keyspace/store.ts';
 
+type SavepointStore = Pick<Store, 'effects' | 'forget' | 'recording' | 'undo' | 'walk' | 'watches'>;
+
 export class Savepoint {
-  readonly #store: Store;
+  readonly #store: SavepointStore;
   readonly #undoRow: (bytes: Uint8Array, start: number, end: number) => void;
   #effectBytes = 0;
 
   /** @param undoRow applies a row of the undo log */
-  constructor(store: Store, undoRow: (bytes: Uint8Array, start: number, end: number) => void) {
+  constructor(
+    store: SavepointStore,
+    undoRow: (bytes: Uint8Array, start: number, end: number) => void,
+  ) {
     this.#store = store;
     this.#undoRow = undoRow;
   }

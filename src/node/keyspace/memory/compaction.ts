@@ -5,8 +5,8 @@
  * It starts when the arena holds much more than is used, and stops when that is not so any more, or when a round
  * did not help.
  */
-import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { TABLE_COUNT } from '#node/keyspace/databases.ts';
 import { TYPE_STRING } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 
@@ -24,12 +24,17 @@ const MOST_ROUNDS_IN_VAIN = 4;
 const EMPTY_SLOTS_PER_UNIT = 32;
 const SCANNED_RECORDS = 256;
 
+type CompactionStore = Pick<
+  Store,
+  'arena' | 'forget' | 'index' | 'large' | 'records' | 'table' | 'values'
+>;
+
 export class Compaction {
   /** A round is under way. */
   active = false;
   /** Records moved since the start. */
   moves = 0;
-  readonly #store: Store;
+  readonly #store: CompactionStore;
   #slot = 0;
   /** Records of the slot before this hash have been looked at. */
   #cursor = 0;
@@ -45,7 +50,7 @@ export class Compaction {
     if (this.#store.records.typeOf(record) !== TYPE_STRING) this.#records.push(record);
   };
 
-  constructor(store: Store) {
+  constructor(store: CompactionStore) {
     this.#store = store;
   }
 

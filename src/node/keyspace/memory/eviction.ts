@@ -47,8 +47,23 @@ export function isEvictionPolicy(name: string): name is EvictionPolicy {
   return (EVICTION_POLICIES as readonly string[]).includes(name);
 }
 
+type EvictionStore = Pick<
+  Store,
+  | 'accessTimes'
+  | 'expiryOf'
+  | 'forget'
+  | 'goToDue'
+  | 'index'
+  | 'locateUnchecked'
+  | 'memory'
+  | 'record'
+  | 'records'
+  | 'removeFor'
+  | 'table'
+>;
+
 export class Eviction {
-  readonly #store: Store;
+  readonly #store: EvictionStore;
   readonly #statistics: { evicted: number };
   #samples = 5;
   readonly #random: Prng;
@@ -74,7 +89,7 @@ export class Eviction {
   readonly #hash = new Int32Array(1);
 
   /** @param statistics counts the keys that went. */
-  constructor(store: Store, statistics: { evicted: number }, seed: number) {
+  constructor(store: EvictionStore, statistics: { evicted: number }, seed: number) {
     this.#store = store;
     this.#statistics = statistics;
     this.#random = new Prng(seed);

@@ -12,9 +12,11 @@ const KEYS_AT_A_TIME = 32;
 /** Looking at a large collection takes as long as at so many small keys. */
 const LARGE_COST = 60;
 
+type SlotSizeStore = Pick<Store, 'index' | 'memory' | 'reader' | 'records' | 'table'>;
+
 export class SlotSizes {
   readonly bytes = new Float64Array(SLOT_COUNT);
-  readonly #store: Store;
+  readonly #store: SlotSizeStore;
   #slot = 0;
   #cursor = 0;
   /** In small keys, of the step under way. */
@@ -27,7 +29,7 @@ export class SlotSizes {
     this.#cost += isSmall ? 1 : LARGE_COST;
   };
 
-  constructor(store: Store) {
+  constructor(store: SlotSizeStore) {
     this.#store = store;
   }
 

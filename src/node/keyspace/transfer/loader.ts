@@ -24,18 +24,21 @@ import {
 } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { DECLARATIONS } from '#node/keyspace/types/declarations.ts';
+import type { TypeStore } from '#node/keyspace/types/type-store.ts';
 import type { ValueBuilder } from '#node/keyspace/types/value-builder.ts';
 import type { PartTaker, RecordHead } from './record-visitor.ts';
 
+type LoaderStore = TypeStore & Pick<Store, 'conflicts' | 'digest' | 'forget' | 'hash' | 'slot'>;
+
 export class Loader implements PartTaker {
-  readonly #store: Store;
+  readonly #store: LoaderStore;
   /** Indexed by type number; created on first use. */
   readonly #builders: (ValueBuilder | undefined)[] = [];
   /** The record of the collection that is being filled, and the builder of its type. */
   #record = 0;
   #builder: ValueBuilder | null = null;
 
-  constructor(store: Store) {
+  constructor(store: LoaderStore) {
     this.#store = store;
   }
 

@@ -38,10 +38,12 @@ interface Begun {
   readonly parts: PartCopy;
 }
 
+type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table'>;
+
 export class SlotCopy {
   /** How many keys were copied. */
   keys = 0;
-  readonly #store: Store;
+  readonly #store: SlotCopyStore;
   readonly #first: number;
   readonly #last: number;
   readonly #out: ByteWriter;
@@ -63,7 +65,7 @@ export class SlotCopy {
     this.#found.push(record);
   };
 
-  constructor(store: Store, first: number, last: number, out: ByteWriter) {
+  constructor(store: SlotCopyStore, first: number, last: number, out: ByteWriter) {
     this.#store = store;
     this.#first = first;
     this.#last = last;
