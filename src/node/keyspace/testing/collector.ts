@@ -1,7 +1,7 @@
 /** Puts together what a walk hands out, and complains about what comes twice or is not whole. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { invariant, unreachable } from '#base/invariant.ts';
+import { invariant } from '#base/invariant.ts';
 import {
   CHUNK_BYTES,
   ENCODING_TIMED,
@@ -123,7 +123,7 @@ function valueOf(type: TypeName, { parts, size, isTimed }: Begun): ModelValue | 
     case 'stream':
       return streamOf(names);
     default:
-      return unreachable(type);
+      throw new Error(`the model has no type ${String(type)}`);
   }
 }
 
