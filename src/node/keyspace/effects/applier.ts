@@ -13,6 +13,9 @@ import { applyDrop, flushAll, undrop, unflush } from '#node/keyspace/memory/flus
 import { copy, rename } from '#node/keyspace/renaming.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import type { EffectOwner, TypeInstances } from '#node/keyspace/types/instances.ts';
+import type { Strings } from '#node/keyspace/types/string/api.ts';
+import { stringType } from '#node/keyspace/types/string/declaration.ts';
+import { applySet } from '#node/keyspace/types/string/effects.ts';
 import { EffectCheck } from './check.ts';
 import { EFFECT, type EffectOp, skipOperands, UNDO } from './effects.ts';
 import { EffectsAhead } from './prefetch.ts';
@@ -27,6 +30,7 @@ const MALFORMED = 'an effect is malformed; it and the rest of its entry are skip
 export class EffectApplier {
   readonly #store: Store;
   readonly #owners: readonly (EffectOwner | null)[];
+  readonly #strings: Strings;
   readonly #ahead: EffectsAhead;
   readonly #check: EffectCheck;
   #reader = new ByteReader(NOTHING);
@@ -37,6 +41,7 @@ export class EffectApplier {
   constructor(store: Store, types: TypeInstances) {
     this.#store = store;
     this.#owners = types.owners;
+    this.#strings = types.apiOf(stringType);
     this.#ahead = new EffectsAhead(store);
     this.#check = new EffectCheck(store);
   }
@@ -79,7 +84,14 @@ export class EffectApplier {
     const reader = this.#reader;
     const owner = this.#owners[op];
     let conflict: string | null = null;
-    if (owner !== null) {
+    if (op === EFFECT.set) {
+      // The most frequent effect uses direct calls, which V8 can inline.
+      conflict = this.#check.ofSet(reader, keyStart, keyEnd);
+      if (conflict === null) {
+        applySet(this.#strings, reader, keyStart, keyEnd);
+        return;
+      }
+    } else if (owner !== null) {
       conflict = this.#check.ofTypeEffect(owner, op, reader, keyStart, keyEnd);
       if (conflict === null && owner.handler.apply(op, reader, keyStart, keyEnd)) return;
     } else if (isLibraryOp(op)) {
@@ -142,6 +154,9 @@ export class EffectApplier {
   #applyToAnyType(op: number): void {
     const store = this.#store;
     switch (op) {
+      case EFFECT.set:
+        applySet(this.#strings, this.#reader, this.#keyStart, this.#keyEnd);
+        return;
       case EFFECT.delete:
       case EFFECT.expired:
         this.#locate();

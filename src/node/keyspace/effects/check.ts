@@ -10,6 +10,7 @@ import { STRING_RAW, TYPE_NAMES } from '#node/keyspace/record.ts';
 import type { Store } from '#node/keyspace/store.ts';
 import { readsFinite } from '#node/keyspace/types/effect-handler.ts';
 import type { EffectOwner } from '#node/keyspace/types/instances.ts';
+import { setFits } from '#node/keyspace/types/string/effects.ts';
 import { EFFECT } from './effects.ts';
 
 const NO_KEY = 'the key does not exist';
@@ -18,7 +19,7 @@ const OUT_OF_RANGE = 'an operand is out of range';
 type CheckStore = Pick<Store, 'locate' | 'records' | 'slot'>;
 
 /**
- * Both methods return why the effect on the key bytes[keyStart, keyEnd) cannot be applied, or null if it can. The
+ * The methods return why the effect on the key bytes[keyStart, keyEnd) cannot be applied, or null if it can. The
  * reader must be at the operands of a complete effect, and is there again afterwards.
  */
 export class EffectCheck {
@@ -26,6 +27,15 @@ export class EffectCheck {
 
   constructor(store: CheckStore) {
     this.#store = store;
+  }
+
+  /** Checks a `set`, which replaces a value of any type and is the only effect allowed on the database map. */
+  ofSet(reader: ByteReader, keyStart: number, keyEnd: number): string | null {
+    const store = this.#store;
+    store.locate(reader.bytes, keyStart, keyEnd);
+    const fits = store.slot === PLACES_TABLE ? isDatabaseOrder(reader) : setFits(reader);
+    reader.at = keyEnd;
+    return fits ? null : OUT_OF_RANGE;
   }
 
   /** Checks an effect that belongs to a type. */
@@ -40,14 +50,11 @@ export class EffectCheck {
     const record = store.locate(reader.bytes, keyStart, keyEnd);
     if (record === 0) {
       if (kind === 'changes') return NO_KEY;
-    } else if (kind !== 'replaces') {
+    } else {
       const found = store.records.typeOf(record);
       if (found !== type) return `the key holds a ${TYPE_NAMES[found]}`;
     }
-    const fits =
-      store.slot === PLACES_TABLE
-        ? op === EFFECT.set && isDatabaseOrder(reader)
-        : handler.fits(op, reader, record);
+    const fits = store.slot !== PLACES_TABLE && handler.fits(op, reader, record);
     reader.at = keyEnd;
     return fits ? null : OUT_OF_RANGE;
   }

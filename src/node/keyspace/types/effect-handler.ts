@@ -7,8 +7,7 @@ export type EffectKind =
   | 'creates'
   /** The key exists and has the type. */
   | 'changes'
-  /** The key may have any type or not exist. */
-  | 'replaces'
+
   /** The operation occurs only in the undo log, and is not checked. */
   | 'undo';
 

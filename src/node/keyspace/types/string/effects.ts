@@ -10,8 +10,8 @@ import {
 } from '#node/keyspace/types/effect-handler.ts';
 import type { Strings } from './api.ts';
 
+/** The applier handles `set` itself, with {@link setFits} and {@link applySet}, because its key may have any type. */
 export const STRING_EFFECTS: EffectKinds = {
-  [EFFECT.set]: 'replaces',
   [EFFECT.overwrite]: 'creates',
   [UNDO.unwrite]: 'undo',
 };
@@ -23,22 +23,13 @@ export class StringEffects implements EffectHandler {
     this.#api = api;
   }
 
-  fits(op: number, reader: ByteReader): boolean {
-    if (op === EFFECT.overwrite) return reader.leb128() + reader.leb128() <= LONGEST_BYTES;
-    const flags = reader.uint8();
-    return flags >> 1 <= STRING_RAW && ((flags & 1) === 0 || readsFinite(reader));
+  fits(_op: number, reader: ByteReader): boolean {
+    return reader.leb128() + reader.leb128() <= LONGEST_BYTES;
   }
 
   apply(op: number, reader: ByteReader, keyStart: number, keyEnd: number): boolean {
     const { bytes } = reader;
     switch (op) {
-      case EFFECT.set: {
-        const flags = reader.uint8();
-        const expiresAtMs = (flags & 1) === 1 ? reader.float64() : 0;
-        const start = reader.skipShortBlock();
-        this.#api.set(bytes, keyStart, keyEnd, bytes, start, reader.at, flags >> 1, expiresAtMs);
-        return true;
-      }
       case EFFECT.overwrite: {
         const offset = reader.leb128();
         const start = reader.skipShortBlock();
@@ -56,4 +47,24 @@ export class StringEffects implements EffectHandler {
         return unknownOp(op);
     }
   }
+}
+
+/** Checks the operands of a `set` effect. */
+export function setFits(reader: ByteReader): boolean {
+  const flags = reader.uint8();
+  return flags >> 1 <= STRING_RAW && ((flags & 1) === 0 || readsFinite(reader));
+}
+
+/** Applies a `set` effect to the key reader.bytes[keyStart, keyEnd). */
+export function applySet(
+  strings: Strings,
+  reader: ByteReader,
+  keyStart: number,
+  keyEnd: number,
+): void {
+  const { bytes } = reader;
+  const flags = reader.uint8();
+  const expiresAtMs = (flags & 1) === 1 ? reader.float64() : 0;
+  const start = reader.skipShortBlock();
+  strings.set(bytes, keyStart, keyEnd, bytes, start, reader.at, flags >> 1, expiresAtMs);
 }
