@@ -48,7 +48,7 @@ export const completion: Subcommand = {
   },
 };
 
-/** @param words the arguments so far. The last one is being completed and may be ''. */
+/** @param typed the arguments so far. The last one is being completed and may be ''. */
 export async function complete(
   subcommands: ReadonlyMap<string, Subcommand>,
   typed: readonly string[],
@@ -102,8 +102,8 @@ async function names(
     const isModel = options['like'] === true;
     if (synopsis.includes('SNAPSHOT') && given.length === 0 && !isModel) {
       const { items } = await kube.client.list('Snapshot', kube.namespace);
-      const whole = items.filter((one) => whyNotRestorable(one) === null);
-      found = whole.map(({ metadata }) => metadata.name);
+      const restorable = items.filter((one) => whyNotRestorable(one) === null);
+      found = restorable.map(({ metadata }) => metadata.name);
       return;
     }
     const clusters = await listClusters(kube, kube.namespace);

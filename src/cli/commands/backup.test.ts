@@ -31,7 +31,7 @@ beforeEach(async () => {
   putShop({ aclName: 'app' });
   put(SNAPSHOTS, 'Snapshot', 'monday', { status: COMPLETE });
   put(SNAPSHOTS, 'Snapshot', 'broken', {
-    status: statusWith('Ready', 'False', 'Failed', 'no room'),
+    status: statusWith('Ready', 'False', 'Failed', 'disk full'),
   });
 });
 
@@ -126,7 +126,7 @@ test('with --verify, a complete but damaged backup fails', async () => {
 });
 
 test.each([
-  ['backup failed: no room', statusWith('Ready', 'False', 'Failed', 'no room'), {}],
+  ['backup failed: disk full', statusWith('Ready', 'False', 'Failed', 'disk full'), {}],
   [
     'no location; the backup starts once',
     statusWith('Ready', 'False', 'NoPlace', 'no location'),
@@ -216,7 +216,7 @@ test.each([
   ['monday shop', {}, 'MemoryCluster shop already exists', 1],
   ['monday shop', { 'dry-run': true }, 'MemoryCluster shop already exists', 1],
   ['sunday new', {}, 'newest Snapshots: monday', 3],
-  ['broken new', {}, 'is not complete: the backup failed: no room', 1],
+  ['broken new', {}, 'is not complete: the backup failed: disk full', 1],
   ['monday New', {}, 'metadata.name', 2],
   ['monday new', { shards: '0' }, 'spec.numShards', 2],
 ])('restore %s with %j creates nothing: %s', async (line, options, text, exitCode) => {
@@ -240,7 +240,7 @@ test.each([
   [['restore', 'monday', ''], ':0\n'],
   [['restore', 'monday', 'new', '--like', ''], 'shop\n:0\n'],
   [['restore', '--d'], '--dry-run\n--data\n:0\n'],
-])('after %j, completion suggests %j', async (text, output) => {
-  const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...text]);
+])('after %j, completion suggests %j', async (typed, output) => {
+  const run = () => complete(VERBS, ['-n', 'app', '--kubeconfig', kube.kubeconfig, ...typed]);
   expect((await kube.run({ ...completion, run }, [])).stdout).toBe(output);
 });

@@ -114,7 +114,7 @@ test('a missing or invalid argument is named in the error', async () => {
     code: 2,
     stderr: expect.stringMatching(/missing argument LOCATION/),
   });
-  const never = holdfast('restore', 'place', 'backup', 'manifest', '--expiry', 'never');
+  const never = holdfast('restore', 'location', 'backup', 'manifest', '--expiry', 'never');
   await expect(never).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringMatching(/--expiry never must be keep or shift/),

@@ -26,13 +26,13 @@ const KNOWN = new Set([
 export function logText({ time, member, raw, fields }: LogLine, styles: Styles): string {
   if (fields === null) return `${styles.faint(`${time} ${member}`)} ${raw}`;
   const { level, msg = '', stack } = fields;
-  const word = LEVELS[Number(level)] ?? String(level);
+  const levelName = LEVELS[Number(level)] ?? String(level);
   const color = Number(level) >= 50 ? styles.bad : Number(level) >= 40 ? styles.warn : styles.good;
   const rest = Object.entries(fields)
     .filter(([name, value]) => !KNOWN.has(name) && value !== undefined && value !== null)
     .map(([name, value]) => ` ${styles.faint(`${name}=`)}${valueText(value)}`);
   const trace = typeof stack === 'string' ? `\n${stack}` : '';
-  return `${styles.faint(`${time} ${member}`)} ${color(word.padEnd(5))} ${valueText(msg, false)}${rest.join('')}${trace}`;
+  return `${styles.faint(`${time} ${member}`)} ${color(levelName.padEnd(5))} ${valueText(msg, false)}${rest.join('')}${trace}`;
 }
 
 function valueText(value: unknown, quoted = true): string {

@@ -12,10 +12,10 @@ const same = (text: string): string => text;
 /** Applies no styles. Used for files and tests. */
 export const NO_STYLES: Styles = { good: same, bad: same, warn: same, strong: same, faint: same };
 
-/** Aligns rows in columns. Widths are measured before `paint` adds escape codes. */
+/** Aligns rows in columns. Widths are measured before `style` adds escape codes. */
 export function columns(
   rows: readonly (readonly string[])[],
-  styles: (cell: string, column: number, row: number) => string = same,
+  style: (cell: string, column: number, row: number) => string = same,
 ): string[] {
   const widths: number[] = [];
   for (const row of rows) {
@@ -27,7 +27,7 @@ export function columns(
       .slice(0, last + 1)
       .map((cell, column) => {
         const space = column === last ? 0 : widths[column] - cell.length;
-        return styles(cell, column, at) + ' '.repeat(space);
+        return style(cell, column, at) + ' '.repeat(space);
       })
       .join('  ');
   });

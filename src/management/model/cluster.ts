@@ -204,8 +204,8 @@ function withoutSymptomRemedies(
   members: readonly MemberView[],
 ): readonly Finding[] {
   const stalled = problems.some(isStalled);
-  const silent = members.filter(({ state }) => state === 'unreachable');
-  const podsExplain = silent.length > 0 && silent.every(({ trouble }) => trouble !== '');
+  const unreachable = members.filter(({ state }) => state === 'unreachable');
+  const podsExplain = unreachable.length > 0 && unreachable.every(({ trouble }) => trouble !== '');
   return problems.map((finding) => {
     const isSymptom =
       finding.reason === 'Unreachable'
@@ -376,7 +376,7 @@ function shardView(shard: ShardStatus, { pods, metrics }: ObservedCluster): Shar
           ? 'it has no pod'
           : found?.freeDiskFraction === 0
             ? DISK_FULL
-            : (pod?.trouble ?? ''),
+            : (pod?.problem ?? ''),
       };
     }),
   };

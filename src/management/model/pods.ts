@@ -6,7 +6,7 @@ export interface PodView {
   readonly ready: boolean;
   readonly restarts: number;
   /** The reason that the pod is not ready, or '' if it is ready. */
-  readonly trouble: string;
+  readonly problem: string;
 }
 
 export function podView(pod: KubeObject): PodView {
@@ -17,7 +17,7 @@ export function podView(pod: KubeObject): PodView {
     name: pod.metadata.name,
     ready: isReady,
     restarts: numberAt(container, 'restartCount'),
-    trouble: isReady ? '' : podProblem(pod, container, stringAt(ready, 'message')),
+    problem: isReady ? '' : podProblem(pod, container, stringAt(ready, 'message')),
   };
 }
 

@@ -16,13 +16,13 @@ export function archive(files: readonly ArchivedFile[], seconds: number): Uint8A
     return [header(path, content.length, seconds), content, new Uint8Array(padding)];
   });
   parts.push(new Uint8Array(2 * BLOCK));
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {
-    whole.set(part, at);
+    bytes.set(part, at);
     at += part.length;
   }
-  return whole;
+  return bytes;
 }
 
 function header(path: string, size: number, seconds: number): Uint8Array {
